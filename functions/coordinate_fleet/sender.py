@@ -34,7 +34,11 @@ from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import RULE_FILE_FACTS, build_fleet_key, build_stack_path
+from driftwarden.reports.storage.keys import (
+    RULE_FILE_FACTS,
+    STATUS_PAGE_KEY,
+    build_stack_path,
+)
 from runtime.function import log_error, logger
 from runtime.metrics import report_missing_subscriber
 
@@ -62,8 +66,7 @@ class FleetSender:
         self._outage_stacks: set[StackId] = set()
         load = lru_cache(_CACHED_HISTORIES)(partial(load_history, bucket))
         context = environment.create_sender(settings, inventory.fleet, load, lru_cache(8)(self._load_report))
-        page = bucket.get_location(build_fleet_key(inventory.fleet, "latest.html"))
-        self._context = replace(context, page=page)
+        self._context = replace(context, page=bucket.get_location(STATUS_PAGE_KEY))
         self.routes = tuple(context.topics)
         situation = Situation.for_fleet(inventory.fleet, now, is_run=True)
         self.situation = replace(situation, routes=self.routes, settings=inventory.alert_settings)

@@ -45,23 +45,21 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.report.rows import add_default_owner, mark_not_scanned
+from driftwarden.fleet.report.rows import add_default_owner, describe_omitted, mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
-from driftwarden.pages.status import render_status_page
-from driftwarden.reports.missing_page import describe_page_error, render_missing_page
+from driftwarden.reports.missing_page import render_moved_page
 from driftwarden.reports.storage.conditional import build_unreadable_error
-from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
+from driftwarden.reports.storage.keys import STATUS_PAGE_KEY, build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import log_error
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request
 
 _MAX_WAITING_RUNS: Final = 3
-_FINDINGS_OMITTED: Final = "Its account has too many findings for this page. `driftwarden status` lists them."
 
 
 def summarize_run(event: FleetEvent, environment: FleetEnvironment) -> dict[str, Any]:
-    """Publish the fleet's alerts, JSON report, HTML page, metrics and heartbeat.
+    """Publish the fleet's alerts, report, metrics and heartbeat.
 
     Stored scan results are the input, so a redriven run needs no special handling.
 
@@ -131,18 +129,13 @@ def _build_report(
     report = build_fleet_report(rows, now=now, unreadable=unreadable, unwatched=unwatched)
     warnings = [marks.warning for marks in inventory.marks if marks.problem]
     warnings += [text for search in inventory.creation_searches for text in search.list_warnings()]
-    warnings += [f"{row.stack_id.description}: {_FINDINGS_OMITTED}" for row in rows if row.omitted]
+    warnings += describe_omitted(rows)
     return report.model_copy(update={"exclusions": inventory.exclusions, "warnings": warnings})
 
 
 def _store_report(bucket: ReportBucket, fleet: str, report: FleetReport) -> None:
-    """Store the JSON report and its page. If the page cannot be rendered, both say so."""
-    try:
-        page = render_status_page(report, bucket.get_url)
-    except Exception as error:
-        warning = log_error(f"Fleet {fleet}: {describe_page_error(error)}")
-        page = render_missing_page(warning)
-        report = report.model_copy(update={"warnings": [*report.warnings, warning]})
+    """Store the report, and a link to the status page where the alerts of 0.11.0 expect the fleet's page."""
+    page = render_moved_page(bucket.get_url(STATUS_PAGE_KEY))
     bucket.put(build_fleet_key(fleet, "latest.json"), report.to_json_bytes())
     bucket.put(build_fleet_key(fleet, "latest.html"), page, "text/html; charset=utf-8")
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import Field, Json
@@ -11,13 +13,13 @@ from pydantic import Field, Json
 from driftwarden.core.errors import PublishError
 from driftwarden.core.json_model import JsonModel
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
-from driftwarden.fleet.report.collect import StoredResults
-from driftwarden.fleet.report.document import build_fleet_report
+from driftwarden.fleet.deployment.status import StatusScope
 from driftwarden.pages.history import render_history_page
 from driftwarden.pages.status import render_status_page
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
 from driftwarden.reports.storage.keys import (
     EVENT_CACHE_KEY,
+    FLEETS,
     HISTORY_PAGE_KEY,
     STATUS_PAGE_KEY,
     parse_stack_paths,
@@ -26,19 +28,33 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.environment import FunctionEnvironment
 from runtime.function import log_error, logger, run_with_redaction
 from runtime.settings_layer import read_settings_layer
+from write_pages.status import load_report
 
 if TYPE_CHECKING:
     from aws_lambda_powertools.utilities.typing import LambdaContext
 
 _MAX_AGE: Final = timedelta(hours=1)
 """The status page also shows what has no event, such as the time of a scan, or that it is overdue."""
+_DEFAULT_INTERVAL_MINUTES: Final = 60
 
 
 class PageSettings(JsonModel):
-    """The `build_stack_path` of each listed stack, and the name of each fleet."""
+    """What the deployment watches.
+
+    Attributes:
+        stacks: The `build_stack_path` of each listed stack.
+        fleets: The name of each fleet.
+        interval_minutes: The longest time between two runs of a fleet, by its name.
+    """
 
     stacks: frozenset[str]
     fleets: list[str]
+    interval_minutes: dict[str, int] = Field(default={})
+
+    @property
+    def scope(self) -> StatusScope:
+        fleets = {name: self.interval_minutes.get(name, _DEFAULT_INTERVAL_MINUTES) for name in self.fleets}
+        return StatusScope(frozenset(parse_stack_paths(self.stacks)), fleets)
 
 
 class PageEnvironment(FunctionEnvironment):
@@ -51,7 +67,7 @@ class PageEnvironment(FunctionEnvironment):
 
 @logger.inject_lambda_context(clear_state=True)
 def handler(_event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Write the status page and the history page, if the event log has a new object or they are an hour old.
+    """Write the status page and the history page, after a new event, a fleet run, or an hour.
 
     Returns:
         The keys of the written pages, under `pages`.
@@ -67,62 +83,83 @@ def _write_pages() -> dict[str, Any]:
     environment = PageEnvironment.load()
     bucket = environment.bucket
     now = datetime.now(UTC)
+    errors: list[str] = []
+    cache = EventCache(bodies={})
+    listing = None
+    summaries = {}
     # A scan saves its findings before it logs their events. The log is listed before the findings are read,
     # so a finding that this run misses is a new object for the next.
-    try:
-        cache = bucket.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})
+    with _collect_error(errors):
+        cache = bucket.load(EVENT_CACHE_KEY, EventCache) or cache
         listing = list_recent_objects(bucket, now.date())
-    except PublishError:
-        _write_status_page(environment, now)
-        raise
-    is_recent = cache.written_at is not None and now - cache.written_at < _MAX_AGE
-    if is_recent and set(listing.keys) <= set(cache.keys):
+    with _collect_error(errors):
+        summaries = _list_summaries(bucket, environment.settings.scope)
+    if listing and not errors and _is_current(cache, listing.keys, summaries, now):
         return {"pages": []}
 
-    errors = _collect_errors(lambda: _write_status_page(environment, now))
-    recent = load_recent_events(bucket, listing, cache.bodies)
-    errors += _collect_errors(lambda: _write_history_page(environment, recent, now))
+    recent = None
+    if listing:
+        with _collect_error(errors):
+            recent = load_recent_events(bucket, listing, cache.bodies)
+    errors += _store_pages(environment, recent, summaries, now)
 
-    # After a failure, each run tries again. An idle run would succeed, and reset the alarm.
-    written_at = None if errors else now
-    updated = EventCache(bodies=recent.bodies, keys=listing.keys, written_at=written_at)
-    if updated != cache:
-        bucket.put(EVENT_CACHE_KEY, updated.to_json_bytes())
+    if listing and recent:
+        # After a failure, each run tries again. An idle run would succeed, and reset the alarm.
+        written_at = None if errors else now
+        updated = EventCache(
+            bodies=recent.bodies, keys=listing.keys, summaries=summaries, written_at=written_at
+        )
+        if updated != cache:
+            bucket.put(EVENT_CACHE_KEY, updated.to_json_bytes())
     if errors:
         raise PublishError(" ".join(errors))
     return {"pages": [STATUS_PAGE_KEY, HISTORY_PAGE_KEY]}
 
 
-def _collect_errors(write: Callable[[], None]) -> list[str]:
-    """Log and return the error of one page, which must not stop the other."""
+@contextmanager
+def _collect_error(errors: list[str]) -> Iterator[None]:
+    """Log and append the error of one step, which must not stop the others."""
     try:
-        write()
+        yield
     except Exception as error:
-        return [log_error(error)]
-    return []
+        errors.append(log_error(error))
 
 
-def _write_status_page(environment: PageEnvironment, now: datetime) -> None:
-    """A stack without a readable history appears as not scanned."""
+def _list_summaries(bucket: ReportBucket, scope: StatusScope) -> dict[str, str]:
+    """Return the ETag of each fleet's report, by key. Every run changes it."""
+    keys = scope.summary_keys
+    if not keys:
+        return {}
+    return {entry["Key"]: entry["ETag"] for entry in bucket.list_objects(FLEETS) if entry["Key"] in keys}
+
+
+def _is_current(cache: EventCache, log_keys: list[str], summaries: dict[str, str], now: datetime) -> bool:
+    is_recent = cache.written_at is not None and now - cache.written_at < _MAX_AGE
+    return is_recent and set(log_keys) <= set(cache.keys) and summaries == cache.summaries
+
+
+def _store_pages(
+    environment: PageEnvironment, recent: RecentEvents | None, summaries: dict[str, str], now: datetime
+) -> list[str]:
+    """Store the status page, and the history page if the log was read. Return the errors."""
     bucket = environment.bucket
-    results = StoredResults(bucket, reads_reports=False)
-    listed = parse_stack_paths(environment.settings.stacks)
-    nested = {stack for stack in results.modified if listed.intersection(stack.with_ancestors)}
-    report = build_fleet_report(results.collect_rows(listed | nested, (), now), now=now)
-    _store_page(
-        bucket, STATUS_PAGE_KEY, lambda: render_status_page(report, bucket.get_url, is_scheduled=True)
-    )
-
-
-def _write_history_page(environment: PageEnvironment, recent: RecentEvents, now: datetime) -> None:
-    bucket = environment.bucket
-    _store_page(
-        bucket,
-        HISTORY_PAGE_KEY,
-        lambda: render_history_page(recent, environment.deployment, bucket.get_url, now),
-    )
-    if recent.errors:
-        raise PublishError(f"The history page is incomplete. {recent.errors[0]}")
+    deployment = environment.deployment
+    errors: list[str] = []
+    report = None
+    with _collect_error(errors):
+        report, read_errors = load_report(bucket, environment.settings.scope, summaries, now)
+        errors += read_errors
+        render = partial(
+            render_status_page, report, bucket.get_url, recent, is_scheduled=True, deployment=deployment
+        )
+        _store_page(bucket, STATUS_PAGE_KEY, render)
+    if recent:
+        with _collect_error(errors):
+            render = partial(render_history_page, recent, deployment, bucket.get_url, now, report)
+            _store_page(bucket, HISTORY_PAGE_KEY, render)
+            if recent.errors:
+                raise PublishError(f"The history page is incomplete. {recent.errors[0]}")
+    return errors
 
 
 def _store_page(bucket: ReportBucket, key: str, render: Callable[[], bytes]) -> None:

@@ -15,6 +15,7 @@ from driftwarden.core.deployment_outputs import PAGES_OUTPUT
 from driftwarden.reports.storage.keys import (
     EVENT_CACHE_KEY,
     EVENTS,
+    FLEETS,
     HISTORIES,
     HISTORY_PAGE_KEY,
     STATUS_PAGE_KEY,
@@ -29,7 +30,7 @@ from ..iam.scanner import get_stack_id
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction
 from .monitoring import MISSING, create_alarm
-from .schedule import create_schedule, create_scheduler_role
+from .schedule import compute_scan_interval, create_schedule, create_scheduler_role
 
 _SCHEDULE: Final = "rate(5 minutes)"
 """A rate schedule is due as soon as it exists (EventBridge Scheduler User Guide, "Schedule types")."""
@@ -58,9 +59,10 @@ class ScheduledPages(Construct):
         settings = {
             "stacks": [build_stack_path(get_stack_id(watched)) for watched in config.stacks],
             "fleets": [fleet.name for fleet in config.fleets],
+            "intervalMinutes": {fleet.name: compute_scan_interval(fleet) for fleet in config.fleets},
         }
         add_settings(handler.function, "PAGE_SETTINGS", settings)
-        self._grant_access(handler.role)
+        self._grant_access(handler.role, has_fleets=bool(config.fleets))
         self._create_schedule(handler.function)
         # Each period has at least one run, so the alarm stays on for as long as the runs fail. Lambda
         # reports 0 errors for a successful run (recorded in turbot/steampipe-plugin-aws, pull request 625),
@@ -83,14 +85,18 @@ class ScheduledPages(Construct):
             description="Lambda function that writes the status page and the history page.",
         )
 
-    def _grant_access(self, role: iam.Role) -> None:
+    def _grant_access(self, role: iam.Role, *, has_fleets: bool) -> None:
         reports = self._shared.reports
         patterns = [f"{HISTORIES}*", f"{EVENTS}*"]
+        prefixes = list(patterns)
+        if has_fleets:
+            prefixes.append(FLEETS)
+            patterns.append(f"{FLEETS}*/latest.json")
         role.add_to_policy(
             iam.PolicyStatement(
                 actions=["s3:ListBucket"],
                 resources=[reports.bucket_arn],
-                conditions={"StringLike": {"s3:prefix": patterns}},
+                conditions={"StringLike": {"s3:prefix": prefixes}},
             )
         )
         for action, keys in (

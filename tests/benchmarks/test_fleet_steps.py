@@ -2,6 +2,7 @@
 
 The real scanner scans one stack, and its results are copied for the others. Each step then runs in a new
 process (see `fleet_step.py`). Set FLEET_STEP_STACKS to another multiple of 200 to change the size.
+The page function is measured with at most 5,000 stacks.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
+import time_machine
 
 from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
@@ -31,8 +33,11 @@ from driftwarden.reports.storage.keys import (
     DIGEST_PAGES,
     DIGEST_QUEUE,
     DIGEST_STATE_KEY,
+    EVENT_CACHE_KEY,
     FLEETS,
     HISTORIES,
+    SCAN_LOG,
+    STATUS_PAGE_KEY,
     build_history_key,
     build_latest_key,
 )
@@ -49,11 +54,12 @@ FINDINGS: Final = 12
 CHANGES: Final = 10
 MAX_MEGABYTES: Final = 400
 MAX_SECONDS: Final = 120
+PAGE_STACKS: Final = min(STACKS, 5_000)
+MAX_PAGE_SECONDS: Final = 40
 
 _ACCOUNTS: Final = [str(111122220000 + number) for number in range(50)]
 """Enough that no account reaches `MAX_BYTES_PER_ACCOUNT`."""
 _REGIONS: Final = [REGION, "us-west-2", "eu-west-1", "eu-central-1"]
-_NAMES: Final = [f"orders-service-{n:04}" for n in range(STACKS // len(_ACCOUNTS) // len(_REGIONS))]
 _ORIGINAL: Final = StackId(ACCOUNT, REGION, "orders-service-original", SourceKind.CLOUDFORMATION)
 _SUFFIX: Final = "F00DCAFE"
 """Ends every logical and physical id. Each copy gets its own, so that stacks do not share these strings."""
@@ -71,7 +77,8 @@ _ENVIRONMENT: Final = {
 class LargeFleet:
     """A fleet whose reports bucket is a directory."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, stacks: int = STACKS) -> None:
+        self._names = [f"orders-service-{n:04}" for n in range(stacks // len(_ACCOUNTS) // len(_REGIONS))]
         self._directory = directory
         self._bucket = DiskBucket(directory)
         self._started = datetime.now(UTC).isoformat()
@@ -92,30 +99,31 @@ class LargeFleet:
 
     def invoke(self, function: str, event: dict[str, Any]) -> Any:
         """Run the handler of a package like `run_step`."""
-        request = {"function": function, "event": event, "stacks": _NAMES}
+        request = {"function": function, "event": event, "stacks": self._names}
         (self._directory / "request.json").write_text(json.dumps(request))
         subprocess.run([*_COMMAND, str(self._directory)], check=True)
         return json.loads((self._directory / "result.json").read_bytes())
 
-    def copy_results(self, objects: dict[str, bytes]) -> None:
+    def copy_results(self, objects: dict[str, bytes], *, with_events: bool = False) -> None:
         """Store the history and the latest report of the original stack for every stack of the fleet."""
         history = FindingHistory.parse(objects[build_history_key(_ORIGINAL)])
         assert len(history.open_findings) == FINDINGS
         original = list(_list_identifiers(history, _ORIGINAL, _SUFFIX))
         pattern = re.compile(f"({'|'.join(original)})")
-        texts = {
-            build_key: pattern.split(objects[build_key(_ORIGINAL)].decode())
-            for build_key in (build_latest_key, build_history_key)
-        }
-        for number, place in enumerate(product(_ACCOUNTS, _REGIONS, _NAMES)):
+        keys = [build_latest_key(_ORIGINAL), build_history_key(_ORIGINAL)]
+        if with_events:
+            keys += [key for key in objects if key.startswith(SCAN_LOG)]
+        templates = [(pattern.split(key), pattern.split(objects[key].decode())) for key in keys]
+        for number, place in enumerate(product(_ACCOUNTS, _REGIONS, self._names)):
             stack = StackId(*place, SourceKind.CLOUDFORMATION)
             own = dict(zip(original, _list_identifiers(history, stack, f"{number:08X}"), strict=True))
-            for build_key, parts in texts.items():
-                self._bucket.get_path(build_key(stack)).write_text("".join(own.get(p, p) for p in parts))
+            for template in templates:
+                key, text = ("".join(own.get(part, part) for part in parts) for parts in template)
+                self._bucket.get_path(key).write_text(text)
 
     def prepare_digest(self) -> None:
         """Queue `CHANGES` edits of every stack, in objects of 100, and make the weekly list due."""
-        places = list(product(_ACCOUNTS, _REGIONS, _NAMES))
+        places = list(product(_ACCOUNTS, _REGIONS, self._names))
         for hour, start in product(range(CHANGES), range(0, STACKS, 100)):
             changes = [
                 build_change(
@@ -163,7 +171,8 @@ def _list_identifiers(history: FindingHistory, stack: StackId, suffix: str) -> I
 
 def _scan_original(fleet: LargeFleet) -> dict[str, bytes]:
     """Scan a stack whose queues all have a tag that its template lacks, and return the stored objects."""
-    with pytest.MonkeyPatch.context() as monkeypatch:
+    # The account would start its clock at a fixed time, but the processes of the steps have the real one.
+    with pytest.MonkeyPatch.context() as monkeypatch, time_machine.travel(datetime.now(UTC)):
         account = MemoryAccount(monkeypatch)
         queues = {
             f"OrderQueue{n}{_SUFFIX}": build_queue(f"{_ORIGINAL.name}-OrderQueue{n}-{_SUFFIX}")
@@ -177,14 +186,14 @@ def _scan_original(fleet: LargeFleet) -> dict[str, bytes]:
         return account.objects
 
 
-def _format_table(results: dict[str, Any]) -> str:
-    lines = [f"\n{f'{STACKS:,} stacks':<32}{'MB':>6}{'CPU s':>8}{'Reads':>8}{'Writes':>8}{'Messages':>10}"]
+def _format_table(results: dict[str, Any], stacks: int = STACKS, max_seconds: int = MAX_SECONDS) -> str:
+    lines = [f"\n{f'{stacks:,} stacks':<32}{'MB':>6}{'CPU s':>8}{'Reads':>8}{'Writes':>8}{'Messages':>10}"]
     for name, result in results.items():
         reads, writes, messages = (result["calls"].get(n, 0) for n in ("GetObject", "PutObject", "Publish"))
         lines.append(
             f"{name:<32}{result['megabytes']:>6}{result['seconds']:>8}{reads:>8}{writes:>8}{messages:>10}"
         )
-    return "\n".join([*lines, f"{'Limit':<32}{MAX_MEGABYTES:>6}{MAX_SECONDS:>8}"])
+    return "\n".join([*lines, f"{'Limit':<32}{MAX_MEGABYTES:>6}{max_seconds:>8}"])
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
@@ -244,4 +253,37 @@ def test_discovery_and_summary_of_a_large_fleet(
     for totals in (summary["response"]["totals"] for summary in summaries):
         assert (totals["stacks"], totals["notScanned"], totals["byLevel"]["good"]) == (STACKS, 0, 0)
     assert ["Publish" in summary["calls"] for summary in summaries] == [True, False, False]
+    assert max(result["megabytes"] for result in results.values()) < MAX_MEGABYTES
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory from /proc")
+def test_pages_of_a_large_fleet(
+    benchmark: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    use_fake_credentials(monkeypatch, REGION)
+    for name, value in (_ENVIRONMENT | {"PAGE_SETTINGS": '{"stacks": [], "fleets": ["all"]}'}).items():
+        monkeypatch.setenv(name, value)
+    fleet, bucket, results = LargeFleet(tmp_path, PAGE_STACKS), DiskBucket(tmp_path), dict[str, Any]()
+    fleet.run_step("discover", "first")
+    fleet.copy_results(_scan_original(fleet), with_events=True)
+
+    def write_pages(name: str) -> str:
+        bucket.get_path(EVENT_CACHE_KEY).unlink(missing_ok=True)
+        results[name] = fleet.invoke("write_pages", {})
+        return bucket.get_path(STATUS_PAGE_KEY).read_text()
+
+    def run() -> None:
+        assert "No run has finished" in write_pages("Pages, during the first run")
+        # The first summary writes each history after it has read it, so only the second has current rows.
+        for name in ("first", "second"):
+            fleet.run_step("summarize", name)
+        for name, step in (("Pages, 1% of stacks scanned", 100), ("Pages, all stacks scanned", 1)):
+            fleet.touch_histories(step)
+            page = write_pages(name)
+            assert (f"{PAGE_STACKS:,} stacks" in page, "without a current scan" in page) == (True, False)
+
+    benchmark.pedantic(run, rounds=1, iterations=1)
+    benchmark.extra_info.update(results)
+    with capsys.disabled():
+        print(_format_table(results, PAGE_STACKS, MAX_PAGE_SECONDS))
     assert max(result["megabytes"] for result in results.values()) < MAX_MEGABYTES

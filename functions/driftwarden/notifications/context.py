@@ -34,7 +34,7 @@ class SenderContext:
         name: The fleet, listed stack or account, as a subject names it.
         load_history: Returns a stack's history, or raises `PublishError`.
         load_report: Returns the report with this key or one that can stand in for it, or None.
-        page: The fleet's status page, or the report of a listed stack.
+        page: The status page for a fleet, or the report of a listed stack.
     """
 
     clients: Clients

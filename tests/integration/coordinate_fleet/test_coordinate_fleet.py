@@ -30,6 +30,7 @@ from tests.support.handlers.fleet import (
 )
 from tests.support.handlers.scanner import build_state_key
 from tests.support.memory.memory_aws import build_client_error
+from tests.support.notifications.digests import run_page_function
 
 __all__ = ["fleet"]
 
@@ -52,7 +53,7 @@ def test_run_covers_all_accounts(fleet: FleetHarness) -> None:
     ]
     (alert,) = fleet.harness.alerts()
     assert alert["MessageAttributes"]["account"]["Value"] == ACCOUNTS[0]
-    assert "Billing" in fleet.harness.body("fleets/shops/latest.html")
+    assert "pages%2Fstatus.html" in fleet.harness.body("fleets/shops/latest.html")
     (metrics,) = fleet.harness.metrics()
     assert (metrics["fleet"], metrics["StacksWatched"], metrics["StacksWithFindings"]) == (
         "shops",
@@ -169,7 +170,8 @@ def test_findings_close_for_a_destroyed_stack_but_not_one_that_left(
     fleet.deploy(account, "Old", VisibilityTimeout=60)
     (row,) = fleet.harness.report(fleet.run()["report"])["stacks"]
     assert "<h1>Drift report: Old" in fleet.harness.body(row["reportKey"])
-    assert row["reportKey"].replace("/", "%2F") in fleet.harness.body("fleets/shops/latest.html")
+    run_page_function([], ["shops"])
+    assert row["reportKey"].replace("/", "%2F") in fleet.harness.body("pages/status.html")
     if is_destroyed:
         fleet.client(account, "s3").delete_object(Bucket=f"cdkd-state-{account}", Key=build_state_key("Old"))
     else:
@@ -422,13 +424,3 @@ def test_preceding_fleet_takes_only_the_stacks_of_its_own_state_bucket(
     fleet.deploy(ACCOUNTS[0], "Shop")
     fleet.event_overrides = {"precedingFleets": [fleet.table | {"state_bucket": bucket}]}
     assert fleet.run_step("discover")["found"] == found
-
-
-def test_report_says_that_the_page_could_not_be_rendered(
-    fleet: FleetHarness, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("coordinate_fleet.summary.render_status_page", Mock(side_effect=TypeError(SECRET)))
-    key = fleet.run()["report"]
-    for body in map(fleet.harness.body, (key, key.replace(".json", ".html"))):
-        assert "The HTML page could not be rendered" in body
-        assert SECRET not in body

@@ -358,6 +358,12 @@ def test_coordinator_keeps_the_rule_records_and_the_scanner_no_account_markers(
     assert not find_actions(fleets, "Scanner", "/accounts/")
 
 
+def test_page_function_only_reads_the_reports_of_fleets(fleets: SynthesizedApp) -> None:
+    statements = json.dumps(fleets.get_allow_statements("PagesWriter"))
+    assert sorted(re.findall(r'fleets/[^"]*', statements)) == ["fleets/", "fleets/*/latest.json"]
+    assert find_actions(fleets, "PagesWriter", "/fleets/*/latest.json") == {"s3:GetObject"}
+
+
 def test_scanner_cannot_replace_the_history_page(fleets: SynthesizedApp) -> None:
     (pattern,) = re.findall(r'"/(pages/[^"]*)"', json.dumps(fleets.get_allow_statements("Scanner")))
     assert fnmatchcase("pages/111122223333/eu-west-1/cfn.Shop/2026/03/01/a.html", pattern)

@@ -9,6 +9,7 @@ import pytest
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import Shops, fleet, new_fleet
+from tests.support.notifications.digests import write_status_page
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -27,6 +28,6 @@ def test_status_names_the_region_until_a_run_reads_it(fleet: Shops, monkeypatch:
         patch.setattr(fleet.account, "call", add_page)
         fleet.run()
     assert warning in run("status").out
-    assert warning.encode() in fleet.account.objects["fleets/all/latest.html"]
+    assert warning in write_status_page(fleet.account)
     fleet.run()
     assert warning not in run("status").out

@@ -25,7 +25,7 @@ from tests.support.memory.shops import (
     summarize,
 )
 from tests.support.memory.tool_estate import ARCHIVE, build_log_group, build_queue
-from tests.support.notifications.digests import run_digest
+from tests.support.notifications.digests import run_digest, write_status_page
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -236,13 +236,13 @@ class TestFailures:
         assert (runs[0], sorted(runs)) == (["Shop3"], [[name] for name in STACKS])
         totals = fleet.account.response["totals"]
         assert (totals["notScanned"], totals["byLevel"]["critical"]) == (0, 1)
-        assert b"too many findings" in fleet.account.objects["fleets/all/latest.html"]
-        assert b"7 open findings in 6 stacks" in fleet.account.objects["fleets/all/latest.html"]
+        assert "too many findings" in write_status_page(fleet.account)
+        assert "7 open findings in 6 stacks" in write_status_page(fleet.account)
         assert b"DelaySeconds" not in fleet.account.objects["fleets/all/latest.json"]
 
         monkeypatch.setattr("driftwarden.fleet.report.collect.MAX_BYTES_PER_ACCOUNT", 2**20)
         fleet.run(is_scheduled=True)
-        assert b"too many findings" not in fleet.account.objects["fleets/all/latest.html"]
+        assert "too many findings" not in write_status_page(fleet.account)
 
     def test_oversized_history_that_is_not_read_in_time_delays_only_its_own_alert(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch

@@ -52,8 +52,6 @@ class Month:
         self._fleet = CloudTrailFleet(self.account, monkeypatch, has_events=has_events)
         self.account.on_write = self._fleet.log_write
         self._read_count = 0
-        # No alert depends on the status page, which is slow to render.
-        monkeypatch.setattr("coordinate_fleet.summary.render_status_page", lambda *_: b"")
 
     def play(self, *, is_answered: bool) -> None:
         steps = self.account.plan_month()

@@ -13,6 +13,7 @@ from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.one_thread import one_thread
 from tests.support.memory.watched_stack import HIDDEN, WatchedCloudFormationStack
+from tests.support.notifications.digests import write_status_page
 from tests.support.notifications.pager import URGENT_TOPIC
 
 __all__ = ["memory_environment", "one_thread"]
@@ -109,6 +110,6 @@ def test_status_page_names_the_problem(stacks: ListedStacks) -> None:
     stacks.account.fault = "GetObject snapshots/"
     stacks.clock.run()
     stacks.clock.run()
-    page = stacks.account.objects["fleets/all/latest.html"].decode()
+    page = write_status_page(stacks.account)
     assert "napshots cannot be used" in page
     assert "not everything could be checked" in page

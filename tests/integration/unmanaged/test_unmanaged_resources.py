@@ -19,7 +19,7 @@ from tests.support.memory.fixtures import memory_environment  # noqa: F401
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import build_log_group, build_policy, build_queue, build_security_group
 from tests.support.memory.unmanaged import CLOUDFORMATION, MALLORY, PLACEHOLDER, TERRAFORM, CreationFleet
-from tests.support.notifications.digests import run_digest
+from tests.support.notifications.digests import run_digest, write_status_page
 
 SECRET = "planted-secret-7f3a"
 
@@ -61,6 +61,14 @@ def test_attack_alerts_once_with_its_author_and_does_not_page(
     assert "driftwarden revert" not in alert["text"]
     assert fleet.account.response["totals"]["byLevel"] == totals["byLevel"]
     assert fleet.run_hours() + fleet.run(hours=24) == []
+
+
+def test_status_page_has_the_first_finding_before_the_run_ends(fleet: CreationFleet) -> None:
+    summary = fleet.account.objects["fleets/all/latest.json"]
+    create_admin_user(fleet)
+    fleet.run_hours(2)
+    fleet.account.objects["fleets/all/latest.json"] = summary
+    assert "cdk-backup" in write_status_page(fleet.account)
 
 
 def test_critical_resource_also_goes_to_chat(fleet: CreationFleet) -> None:

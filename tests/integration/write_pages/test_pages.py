@@ -31,8 +31,8 @@ def shop(monkeypatch: pytest.MonkeyPatch) -> WatchedStack:
     return stack
 
 
-def write_page(shop: WatchedStack, *names: str, fleets: tuple[str, ...] = ()) -> str:
-    run_page_function([f"{ACCOUNT}/us-east-1/{name}" for name in names], fleets)
+def write_page(shop: WatchedStack, *names: str) -> str:
+    run_page_function([f"{ACCOUNT}/us-east-1/{name}" for name in names])
     return shop.objects[PAGE].decode()
 
 
@@ -68,12 +68,6 @@ def test_shows_the_last_scan(shop: WatchedStack) -> None:
     assert "No open findings in 1 stack." in write_page(shop, "Shop")
 
 
-def test_links_to_a_fleet_and_does_not_call_it_clean(shop: WatchedStack) -> None:
-    page = write_page(shop, fleets=("all",))
-    assert 'fleets%2Fall%2Flatest.html">all</a>' in page
-    assert not [text for text in ("port 22", "No open findings", "<b>0</b>", "No stack") if text in page]
-
-
 @pytest.mark.parametrize("key", [HISTORY, HISTORY.replace("Shop", "Shop~Child")])
 def test_unreadable_history_is_named_and_not_quoted(shop: WatchedStack, key: str) -> None:
     shop.objects[key] = b'{"planted-secret'
@@ -104,10 +98,11 @@ def test_failed_page_fails_the_run_but_not_the_other_page(
 
 
 def test_page_that_cannot_be_rendered_says_so(shop: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("write_pages.handler.render_status_page", Mock(side_effect=TypeError))
+    monkeypatch.setattr("write_pages.handler.render_status_page", Mock(side_effect=TypeError("planted")))
     with pytest.raises(PublishError, match="could not be rendered"):
         write_page(shop, "Shop")
     assert b"could not be rendered" in shop.objects[PAGE]
+    assert b"planted" not in shop.objects[PAGE]
 
 
 def test_history_has_titles_and_no_values(shop: WatchedStack) -> None:

@@ -41,10 +41,10 @@ def review_findings(gate: GateDriver, deployment: str) -> Person:
     report = s3.get_object(Bucket=bucket, Key=f"latest/{ACCOUNT}/{REGION}/cfn.Billing.json")
     assert b"DelaySeconds" in report["Body"].read()
 
-    # What is open? The status page links to that of the fleet.
+    # What is open?
     assert "pages" in gate.deployment.write_pages()
-    fleet_page = _follow_link(viewer, _open_page(viewer, "pages/status.html"), "latest.html")
-    assert any("MEDIUM DelaySeconds" in row and "in Billing" in row for row in list_rows(fleet_page))
+    page = _open_page(viewer, "pages/status.html")
+    assert any("MEDIUM DelaySeconds" in row and "in Billing" in row for row in list_rows(page))
     return viewer
 
 

@@ -35,12 +35,14 @@ class EventCache(VersionedModel):
     Attributes:
         bodies: The text of log objects, by key. They never change, so each is read only once.
         keys: Those of the `LogListing`.
+        summaries: The ETag of each fleet's report, by key.
         written_at: When both pages were written. None if that failed.
     """
 
     schema_version: Literal[1] = 1
     bodies: dict[str, str]
     keys: list[str] = Field(default=[])
+    summaries: dict[str, str] = Field(default={})
     written_at: AwareDatetime | None = None
 
 

@@ -74,9 +74,11 @@ class StatusScope:
         """Return whether a stack is listed, or nested in a listed one."""
         return not self.stacks.isdisjoint(stack.with_ancestors)
 
-    def find_oldest_run(self, summaries: Mapping[str, FleetReport]) -> datetime:
-        """Return the time up to which every fleet has reported its scans; `EPOCH` if one has no report."""
-        if not self.fleets or any(key not in summaries for key in self.summary_keys):
+    def find_oldest_run(self, summaries: Mapping[str, FleetReport]) -> datetime | None:
+        """Return the time of the oldest fleet report: `EPOCH` if one is missing, and None without fleets."""
+        if not self.fleets:
+            return None
+        if any(key not in summaries for key in self.summary_keys):
             return EPOCH
         return min(parse_timestamp(summaries[key].generated_at) for key in self.summary_keys)
 
@@ -139,7 +141,7 @@ def _load_rows(
     exclusions = [item for summary in summaries.values() for item in summary.exclusions]
     reported = {row.stack_id: row for summary in summaries.values() for row in summary.stacks}
     watched = set(reported).union(scope.stacks if scope else ())
-    oldest_run = scope.find_oldest_run(summaries) if scope and scope.fleets else None
+    oldest_run = scope.find_oldest_run(summaries) if scope else None
 
     excluded = set()
     recent = set()

@@ -74,7 +74,12 @@ class StoredResults:
     ) -> dict[StackId, StackRow]:
         """Return the cached rows whose objects have not changed. Only `oversized` ones lack findings."""
         usable = (row for row in rows if bool(row.omitted) == (row.stack_id in oversized))
-        return {row.stack_id: row for row in usable if row.etags == self._get_etags(row.stack_id)}
+        return {row.stack_id: row for row in usable if self._is_current(row)}
+
+    def _is_current(self, row: StackRow) -> bool:
+        etags = self._get_etags(row.stack_id)
+        # A fleet's row also has the ETag of the latest report, after that of the history.
+        return row.etags == etags or (not self._reads_reports and row.etags.rpartition(" ")[0] == etags)
 
     def collect_rows(
         self,
@@ -101,7 +106,7 @@ class StoredResults:
 
         changed = [stack for stack in stacks if stack not in rows]
         rows.update(zip(changed, map_concurrently(self._load_row, changed), strict=True))
-        return [_check_age(rows[stack], now) for stack in stacks]
+        return [check_age(rows[stack], now) for stack in stacks]
 
     def _get_etags(self, stack: StackId) -> str:
         """Return the cache key of a stack's row: the row format and the ETags of its stored objects."""
@@ -112,10 +117,14 @@ class StoredResults:
         """Return the listing's entry for the history, or for the latest report if there is no history."""
         return self._entries[stack][0]
 
+    def get_size(self, stack: StackId) -> int:
+        """Return the size in bytes of the history of a stack in `modified`."""
+        return int(self._get_history_entry(stack).get("Size", 0))
+
     def list_oversized(self, stacks: Collection[StackId]) -> list[StackId]:
         """List the largest stacks of each account whose histories exceed `MAX_BYTES_PER_ACCOUNT` in total."""
         scanned = [stack for stack in stacks if stack in self._entries]
-        sizes = {stack: self._get_history_entry(stack).get("Size", 0) for stack in scanned}
+        sizes = {stack: self.get_size(stack) for stack in scanned}
         totals = Counter[str]()
         oversized = []
         for stack in sorted(sizes, key=lambda stack: sizes[stack]):
@@ -183,7 +192,7 @@ def load_summaries(reports: ReportBucket) -> dict[str, FleetReport]:
     return summaries
 
 
-def _check_age(row: StackRow, now: datetime) -> StackRow:
+def check_age(row: StackRow, now: datetime) -> StackRow:
     """Give the row a problem if its stack has had no full scan, or none for two intervals."""
     if not row.scanned_at:
         return mark_not_scanned(row, "The stack has not been scanned fully yet.")

@@ -330,7 +330,7 @@ class AlertDocument(JsonModel):
         default=None, description="Absent unless `nextSteps` offers a revert through the approval gate."
     )
     report: AlertReport | None = Field(default=None, description="That of the leading finding or the scan.")
-    page: str = Field(default="", description="The S3 URI of the HTML report or the fleet's status page.")
+    page: str = Field(default="", description="The S3 URI of the HTML report or the status page.")
     link: str = Field(default="", description="The console link that ends the email.")
 
     def list_updated_entries(self) -> list[AlertFinding | AlertNotice]:

@@ -36,7 +36,7 @@ from tests.support.memory.watched_stack import (
     WatchedCloudFormationStack,
     WatchedStack,
 )
-from tests.support.notifications.digests import run_digest
+from tests.support.notifications.digests import run_digest, write_status_page
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -99,7 +99,7 @@ class TestExclusions:
             [],
         )
         assert "Excluded: Shop0, added by an unknown author (being migrated)" in run("status").out
-        assert b"being migrated" in fleet.account.objects["fleets/all/latest.html"]
+        assert "being migrated" in write_status_page(fleet.account)
         del fleet.account.objects[FILE]
         assert [alert["severity"] for alert in fleet.run() + run_digest(fleet.account)] == ["low", "critical"]
         assert list_findings()["Shop0"]["firstSeen"] == before["firstSeen"]
@@ -143,7 +143,7 @@ class TestExclusions:
         fleet.edit("Shop0", Policy=PUBLIC)
         assert summarize(fleet.run(is_scheduled=True)) == [("notice", "high", 0)]
         assert f"Excluded: Shop0 until {last_day}" in run("status").out
-        assert f"Shop0 until {last_day}".encode() in fleet.account.objects["fleets/all/latest.html"]
+        assert f"Shop0 until {last_day}" in write_status_page(fleet.account)
         if obstacle == "file is lost":
             fleet.account.objects[FILE] = b"[[exclude"
             fleet.account.versions.clear()
