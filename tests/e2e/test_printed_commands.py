@@ -90,7 +90,7 @@ def test_undeclared_administrator_access_is_removed_or_accepted(gate: GateDriver
     gate.deployment.scan("Network")
     alert = receive_alert(gate, "Network", "drift")
     verbs = [command[0] for command in extract_commands(alert)]
-    assert verbs == ["revert", "accept", "explain"], "a first scan does not blame a late CloudTrail"
+    assert verbs == ["revert", "accept", "explain", "ui"], "a first scan does not blame a late CloudTrail"
 
     run(gate, run(gate, alert, "explain", "--verbose"), "--revert", "--yes")
     assert iam.list_attached_role_policies(RoleName="app")["AttachedPolicies"] == []
@@ -127,7 +127,13 @@ def test_failed_scan_is_repeated_and_replaced_code_is_explained(gate: GateDriver
     functions.update_function_code(FunctionName="worker", ZipFile=zip_code("2"))
     gate.deployment.scan("Archive")
     alert = receive_alert(gate, "Archive", "drift")
-    assert [command[0] for command in extract_commands(alert)] == ["accept", "ignore", "explain", "scan"]
+    assert [command[0] for command in extract_commands(alert)] == [
+        "accept",
+        "ignore",
+        "explain",
+        "ui",
+        "scan",
+    ]
     explanation = run(gate, alert, "explain", "--verbose")
     assert all(text in explanation for text in ("changed since the snapshot", "CodeSha256: new since"))
     run(gate, alert, "accept", "--yes")

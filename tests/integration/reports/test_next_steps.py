@@ -93,7 +93,7 @@ def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
     for name, value in {"DEPLOYMENT": "Staging", "HAS_GATE": "true", "SCAN_TARGET": "Shop"}.items():
         monkeypatch.setenv(name, value)
     commands = extract_commands(scan_for_email(queue))
-    assert [command[0] for command in commands] == ["revert", "accept", "ignore", "explain"]
+    assert [command[0] for command in commands] == ["revert", "accept", "ignore", "explain", "ui"]
     assert all(command[-2:] == ["--deployment", "Staging"] for command in commands)
 
 

@@ -82,7 +82,7 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
     send_change_event(gate.emulator, event, deployment=deployment)
     alert = format_email(gate.deployment.wait_for_alerts({"Billing"})["Billing"].body)
     verbs = [command[0] for command in extract_commands(alert)]
-    assert verbs == ["revert", "accept", "ignore", "explain"]
+    assert verbs == ["revert", "accept", "ignore", "explain", "ui"]
 
     def count_open() -> int:
         (row,) = json.loads(viewer.run("status", "Billing", "--json", *option).out)["stacks"]

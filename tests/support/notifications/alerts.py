@@ -68,11 +68,14 @@ def format_email(alert: Mapping[str, Any]) -> str:
 def build_stack_document(history: FindingHistory, message: Message, report: StoredReport) -> AlertDocument:
     """Describe a message as the scanner of a listed stack does."""
     scanner = report.document.scanner or report.document
+    deployment = DEFAULT_DEPLOYMENT
+    if report.document.scanner:
+        deployment = report.document.scanner.deployment
     context = SenderContext(
         clients=Mock(),
         topics={Route.TOPIC: f"arn:aws:sns:us-east-1:{scanner.account}:alerts"},
         owner_prefix="",
-        deployment=DEFAULT_DEPLOYMENT,
+        deployment=deployment,
         redactor=Mock(),
         name=history.stack,
         load_history=lambda _: Mock(content=history),

@@ -78,6 +78,7 @@ class TestDrift:
             "accept",
             "ignore",
             "explain",
+            "ui",
         ]
         assert notification.text.count("https://") == 1
 
@@ -164,7 +165,7 @@ def test_longest_alert_about_one_finding_in_another_account(
     )
     assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: versioning is disabled (Bucket)"
     assert "Run these in account 999999999999" in alert.text
-    assert len(alert.text.splitlines()) <= 16
+    assert len(alert.text.splitlines()) <= 17
 
 
 def test_includes_storage_error(document: Factory, drifted: ScannedResource) -> None:
@@ -253,7 +254,7 @@ def test_fits_sns_limit_and_counts_omissions(
     assert _measure_size(notification) < SNS_LIMIT
     payload = json.loads(notification.json)
     assert len(payload["findings"]) + payload["omitted"].get("findings", 0) == count
-    assert len(notification.text.splitlines()) <= 15 + min(count - 1, 20)  # An entry shows 20 findings.
+    assert len(notification.text.splitlines()) <= 16 + min(count - 1, 20)  # An entry shows 20 findings.
     omitted = re.findall(r"\.\.\. and (\d+) more", notification.text.replace(",", ""))
     assert notification.text.count("\n  P[") + sum(map(int, omitted)) == count
 

@@ -336,20 +336,21 @@ def test_notes(update: Update, findings: list[TrackedFinding], scan: ScanReport,
 
 
 REVIEW = "Details of the finding in the subject"
+UI = "Open in a browser"
 OVERVIEW = ["All open findings", f"Run these in account {A.account}"]
 
 
 @pytest.mark.parametrize(
     ("update", "findings", "grouping", "labels"),
     [
-        (NEW, [UNKNOWN], "", [REVIEW]),
-        (NEW, [OPEN], "inventory", [REVIEW, *OVERVIEW]),
+        (NEW, [UNKNOWN], "", [REVIEW, UI]),
+        (NEW, [OPEN], "inventory", [REVIEW, UI, *OVERVIEW]),
         (NEW, None, "", OVERVIEW),
         (make_update("transient"), [OPEN], "cause", OVERVIEW),
         (PROBLEM, [], "", ["Check the deployment", *OVERVIEW]),
         (ENDED, [RESOLVED], "", ["Status"]),
         (STACK_NOTICE, [], "", ["Status"]),
-        (ACCEPTANCE, [ACCEPTED], "", ["Status", "Withdraw"]),
+        (ACCEPTANCE, [ACCEPTED], "", ["Status", "Withdraw", UI]),
     ],
 )
 def test_commands(update: Update, findings: Any, grouping: str, labels: list[str]) -> None:
@@ -360,7 +361,7 @@ def test_commands(update: Update, findings: Any, grouping: str, labels: list[str
     ("state", "verb"), [(FindingState.ACCEPTED, "accept"), (FindingState.IGNORED, "ignore")]
 )
 def test_suppression_is_withdrawn_by_its_own_command(state: FindingState, verb: str) -> None:
-    status, withdraw = build([ACCEPTANCE], [replace(OPEN, state=state)]).next_steps
+    status, withdraw, _ui = build([ACCEPTANCE], [replace(OPEN, state=state)]).next_steps
     assert status.endswith("--all")
     assert withdraw.startswith(f"Withdraw: driftwarden {verb} ")
 

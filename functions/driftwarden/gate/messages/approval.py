@@ -122,7 +122,10 @@ def _build_request_header(
             "console": build_state_machine_url(links.decide),
             **build_decision_inputs(plan.plan_id),
         },
-        "commands": {"approve": format_cli_command(links.deployment, *arguments)},
+        "commands": {
+            "approve": format_cli_command(links.deployment, *arguments),
+            "ui": format_cli_command(links.deployment, "ui", shorten_id(plan.plan_id)),
+        },
         "plan": {"uri": links.document.uri, "console": links.document.console_url},
         "watch": build_execution_url(approval.execution),
     }

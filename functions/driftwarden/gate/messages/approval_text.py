@@ -29,7 +29,7 @@ def render_approval_text(payload: dict[str, Any]) -> str:
         return [
             *_render_request(payload),
             *render_plan(payload, compact=compact),
-            *_render_instructions(payload),
+            *_render_instructions(payload, compact=compact),
         ]
 
     lines = render(compact=False)
@@ -156,9 +156,12 @@ def render_write_notes(item: dict[str, Any]) -> Iterator[str]:
         yield item["effects"]
 
 
-def _render_instructions(payload: dict[str, Any]) -> Iterator[str]:
+def _render_instructions(payload: dict[str, Any], *, compact: bool) -> Iterator[str]:
     decide = payload["decide"]
-    yield from ("", f"Approve: {payload['commands']['approve']}")
+    if not compact:
+        yield ""
+    yield f"Approve: {payload['commands']['approve']}"
+    yield f"Or decide in a browser: {payload['commands']['ui']}"
     yield f"Or paste one of these, with your name and reason, at {decide['console']}"
     yield from (f"  {name}: {json.dumps(decide[name])}" for name in ("approve", "reject"))
     yield f"Full plan: {payload['plan']['console']}"
