@@ -46,6 +46,12 @@ VALUE_PATH: Final = ("Value",)
 _NAME: Final = re.compile(r"\w[\w .:/*+=~-]{0,79}")
 _LONG_NAME: Final = re.compile(r"/?\w[\w .:/*+=~-]*")
 _VALUE: Final = re.compile(r"[\w .,:/*+=-]{0,40}")
+_ADDRESS: Final = re.compile(r"[\da-f.:]{2,45}/\d{1,3}")
+_ELEMENT_NOUNS: Final = {
+    "Policies": "policy",
+    "SecurityGroupIngress": "inbound rule",
+    "SecurityGroupEgress": "outbound rule",
+}
 _UNNAMED_ENTRY: Final = 0
 """A list index, which is printed as "an entry of"."""
 _MAX_PATH_LENGTH: Final = 48
@@ -246,13 +252,13 @@ def _needs_rule_title(severity: Severity) -> bool:
 
 
 def summarize_path(resource_type: str, path: PropertyPath, severity: Severity) -> Summary:
-    """Return the sentence for a finding whose values are not known, such as `Timeout drifted`."""
+    """Return the sentence for a finding whose values are not known, such as `Timeout changed`."""
     if not path:
         return _describe_deletion(resource_type)
     ports = _describe_ports(_parse_traffic_rule(format_path(path)))
     if ports and severity.rule in _PUBLIC_PORT_RULES:
         return Summary(f"{ports} open to the internet", omits_property=True)
-    text = f"{_format_path(remove_target(path))} drifted"
+    text = _describe_path(resource_type, remove_target(path))
     rule_title = _get_rule_title(severity)
     if not rule_title:
         return Summary(text)
@@ -265,10 +271,40 @@ def summarize_for_log(resource_type: str, printed_path: str, severity: Severity)
     """Return a finding's title without its values, which must not get into the immutable event log.
 
     Examples:
-        `versioning is disabled`, `Timeout drifted`, `port 22 is open to the internet`. The port is a part
-        of the path.
+        `versioning is disabled`, `Timeout changed`, `port 22 is open to the internet`. The port is a part
+        of the path. So is the name in `administrator access is granted (policy AdministratorAccess)`.
     """
-    return summarize_path(resource_type, parse_path(printed_path), severity).title
+    path = parse_path(printed_path)
+    summary = summarize_path(resource_type, path, severity)
+    if summary.detail and (element := _name_element(remove_target(path))):
+        return f"{summary.title} ({element})"
+    return summary.title
+
+
+def _describe_path(resource_type: str, path: PropertyPath) -> str:
+    if path == VALUE_PATH:
+        return f"the {_format_type(resource_type)}'s Value changed"
+    name = _name_element(path) or _format_path(path)
+    if is_plain(path[-1], POLICY_ARN):
+        return f"{name} was attached or detached"
+    return f"{name} changed"
+
+
+def _name_element(path: PropertyPath) -> str:
+    """Name the policy, rule, tag or address in a path. Return "" if it has none with a plain name."""
+    if not path[1:]:
+        return ""
+    if policy := POLICY_ARN.fullmatch(str(path[-1])):
+        # Its author can give a policy the name of a harmless AWS policy.
+        noun = "policy" if policy["owner"] == "aws" else "customer policy"
+        return f"{noun} {policy['name']}"
+    if path[0] in _ELEMENT_NOUNS and is_plain(path[1], _NAME):
+        return f"{_ELEMENT_NOUNS[str(path[0])]} {path[1]}"
+    if _is_tag(path) and is_plain(path[-1], _NAME):
+        return _format_path(path)
+    if is_plain(path[1], _ADDRESS):
+        return f"{path[1]} in {_format_path(path[:1])}"
+    return ""
 
 
 def format_name(name: str, fallback: str) -> str:

@@ -112,7 +112,7 @@ def test_history_has_titles_and_no_values(shop: WatchedStack) -> None:
     assert "pages%2Fhistory.html" in write_page(shop, "Shop")
     assert {row.partition(" (AWS::")[0] for row in read_history(shop)} == {
         "CRITICAL port 22 is open to the internet Group",
-        "Was high VisibilityTimeout drifted Queue",
+        "Was high VisibilityTimeout changed Queue",
     }
     assert not [key for key, body in shop.objects.items() if key.startswith("events/") and b"43117" in body]
 

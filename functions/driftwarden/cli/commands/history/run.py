@@ -29,6 +29,8 @@ from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.deployment.filters import StackFilter
 from driftwarden.fleet.report.collect import StoredResults, load_summaries
+from driftwarden.fleet.report.document import StackRow
+from driftwarden.fleet.report.live_titles import apply_live_titles
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -63,13 +65,18 @@ def run_history(options: HistoryOptions) -> int:
 
     results = StoredResults(bucket)
     selection = StackFilter(options.names, results.modified, regions=options.regions, source=options.source)
-    events = _load_events(session, bucket, results, selection.stacks, period)
+    cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
+    unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
+    events = _load_events(session, bucket, selection.stacks, unlogged, period)
     selection.check_names(bucket, {event.finding_id: event.construct_path for event in events})
     selected = []
     for event in events:
         is_in_period = period.includes(format_timestamp(event.occurred_at))
         if is_in_period and selection.matches(event.stack_id, event.finding_id, event.construct_path):
             selected.append(event)
+    if not session.out.json:  # The JSON has the events as they were logged.
+        rows = results.collect_rows({event.stack_id for event in selected}, cached, datetime.now(UTC))
+        selected = apply_live_titles(selected, rows)
     _print_events(session.out, selected, period)
     return SUCCESS
 
@@ -102,13 +109,12 @@ def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], period: _P
 def _load_events(
     session: CommandSession,
     bucket: ReportBucket,
-    results: StoredResults,
     stacks: set[StackId],
+    unlogged: Sequence[StackId],
     period: _Period,
 ) -> list[FindingEvent]:
     """Load the logged events, and those that are only in the finding histories so far, oldest first."""
     events_by_object: dict[LogObject, list[FindingEvent]] = {}
-    unlogged = _list_unlogged_stacks(bucket, results, stacks, period.first_day)
     for pending in map_concurrently(partial(_load_pending, session, bucket), unlogged):
         events_by_object.update(pending)
 
@@ -124,11 +130,10 @@ def _load_events(
 
 
 def _list_unlogged_stacks(
-    bucket: ReportBucket, results: StoredResults, stacks: set[StackId], first_day: str
+    results: StoredResults, cached: Sequence[StackRow], stacks: set[StackId], first_day: str
 ) -> list[StackId]:
     """Return the stacks whose finding history may have events since `first_day` that the log lacks."""
-    summaries = load_summaries(bucket).values()
-    rows = results.select_current(row for summary in summaries for row in summary.stacks)
+    rows = results.select_current(cached)
     unlogged = []
     for stack in stacks:
         is_logged = stack in rows and rows[stack].is_logged
