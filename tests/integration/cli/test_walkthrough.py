@@ -295,6 +295,7 @@ def test_plain_command_mentions_the_flag_only_in_a_terminal(
 ) -> None:
     shown = invoke_on_terminal(command).out
     assert INTERACTIVE_HINT in shown
+    assert ("driftwarden ui" in shown) == (command == STATUS)
     assert "[q]uit" not in shown
     assert "--interactive" not in invoke_on_terminal([*command, "--json"]).out
     assert "--interactive" not in watched.run(*command).output

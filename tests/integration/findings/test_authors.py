@@ -159,7 +159,7 @@ class TestKnownTool:
         shop.fleet.wait(1 / 60)
         shop.release(67)
         assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
-        assert "Earlier writer: role Intruder" in " ".join(run("status").out.split())
+        assert "earlier writer: role Intruder" in " ".join(run("status").out.split())
 
     @pytest.mark.parametrize("late", [0, 15])
     def test_release_that_copies_a_revision_from_before_the_last_scan_alerts(

@@ -63,7 +63,7 @@ def test_digest_dates_the_present_value_apart_from_an_earlier_one(stack: Watched
 def test_email_and_status_give_a_reason_once(stack: WatchedStack) -> None:
     stack.live["Ssh"] = 1
     email = set_timeout(stack, 41)
-    for text in (email, invoke_cli_without_capsys("status").out):
+    for text in (email, invoke_cli_without_capsys("status", "--verbose").out):
         words = " ".join(text.split())
         assert (words.count("not known yet"), words.count("can be 15 minutes late")) == (1, 1)
 
@@ -148,7 +148,7 @@ def test_unsent_end_keeps_its_title_until_a_deploy(stack: WatchedStack, is_deplo
 def test_end_after_a_deploy_quotes_no_value(stack: WatchedStack) -> None:
     set_timeout(stack, 41)
     stack.deploy(Queue=41)
-    assert set_timeout(stack, 41).startswith("Was medium, and has ended: VisibilityTimeout drifted\n")
+    assert set_timeout(stack, 41).startswith("Was medium, and has ended: VisibilityTimeout changed\n")
 
 
 def test_email_and_status_page_give_the_same_reason_for_a_missing_author(stack: WatchedStack) -> None:

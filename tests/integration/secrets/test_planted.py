@@ -115,6 +115,7 @@ class TestCli:
             "history": planted.run_cli("history", STACK, *bucket_option),
             "history --json": planted.run_cli("history", STACK, "--json", *bucket_option),
             "status": planted.run_cli("status", "--all", "--verbose", *bucket_option),
+            "short status": planted.run_cli("status", "--all", *bucket_option),
             "csv": planted.run_cli("status", "--all", "--verbose", "--format", "csv", *bucket_option),
         }
         assert "opened" in outputs["history"]

@@ -157,6 +157,8 @@ def _describe_left_out(rows: Iterable[StackRow], selected: Sequence[StackRow]) -
     if levels:
         counts = ", ".join(f"{levels[level]:,} {level}" for level in SeverityLevel if levels[level])
         parts.append(f"{format_count(levels.total(), 'open finding')} ({counts})")
+    if hidden := sum(len(row.suppressed) for row in current) - sum(len(row.suppressed) for row in selected):
+        parts.append(format_count(hidden, "hidden finding"))
     if others:
         stacks = format_count(len(others), "stack")
         if failed := sum(row.has_scan_problem for row in others):

@@ -1,11 +1,11 @@
-"""Formats the entries of `status` and `history`. A table would not fit, because an id takes 37 columns.
+"""Formats the events of `history`, and the problems of `status`. An id is too wide for a table.
 
 Example:
     stack Shop  account 111122223333  region eu-west-1
 
-    HIGH  the table was deleted
-          Orders (AWS::DynamoDB::Table orders)
-            022bb9bfc733-95bb9161abb3197d21bb9606
+    opened  high      2026-03-03 08:23 UTC
+            the table was deleted
+            Orders  022bb9bfc733-95bb9161abb3197d21bb9606
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def format_entries(entries: Sequence[ListingEntry], width: int) -> Iterator[Styl
     width = width or _DEFAULT_WIDTH
     shared = _find_shared_fields(entries)
     if shared:
-        for text in _fill_lines(shared, width):
+        for text in fill_lines(shared, width):
             yield StyledLine(text, "title")
         yield StyledLine("")
     margin = max(len(entry.label) for entry in entries) + len(_SEPARATOR)
@@ -83,7 +83,7 @@ def _format_entry(
     texts: list[str] = []
     for fields in entry.lines:
         own_fields = [field for field in fields if field not in shared]
-        texts += _fill_lines(own_fields, width - margin)
+        texts += fill_lines(own_fields, width - margin)
     style: Style = ""
     if entry.severity:
         style = SEVERITY_STYLES[SeverityLevel(entry.severity)]
@@ -93,7 +93,7 @@ def _format_entry(
         yield StyledLine(" " * margin + text, margin=margin)
 
 
-def _fill_lines(fields: Iterable[str], width: int) -> list[str]:
+def fill_lines(fields: Iterable[str], width: int) -> list[str]:
     """Put as many fields on each line as fit.
 
     A longer field stays whole. The console wraps it after redaction, which would miss a split secret.

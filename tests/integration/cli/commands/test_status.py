@@ -40,17 +40,15 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     stack.wait(30)
     critical, medium = list_rows(column="id")
     lines = run_status().splitlines()
-    assert lines[:3] == [
+    assert lines[:6] == [
         "stack Shop  account 123456789012  region us-east-1",
+        '  CRITICAL  Group: port 22 is open to the internet  [SecurityGroupIngress."tcp:22:0.0.0.0/0"]',
+        f"    {critical}  author not known yet  found 1d ago",
+        "  MEDIUM    Queue: VisibilityTimeout changed from 30 to 90",
+        f"    {medium}  author not known yet  found 1d ago",
         "",
-        "CRITICAL  port 22 is open to the internet",
     ]
-    start = lines.index("MEDIUM    VisibilityTimeout changed from 30 to 90")
-    assert lines[start + 1].startswith("          Queue (AWS::SQS::Queue ")
-    assert lines[start + 2 : start + 4] == [
-        "            VisibilityTimeout: 30 -> 90",
-        f"            {medium}",
-    ]
+    assert f"      VisibilityTimeout: 30 -> 90\n      {medium}\n" in run_status("--verbose")
     assert "2 open findings in 1 stack." in lines
     assert list_rows("--severity", "high", column="id") == list_rows(critical, column="id") == [critical]
     assert [len(list_rows(*o)) for o in (("--owner", "team-*"), ("--owner", "other"), ("Sh*",))] == [2, 0, 2]
@@ -58,7 +56,7 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
 
 
 @pytest.mark.parametrize("columns", [60, 80, 120])
-@pytest.mark.parametrize("command", ["status --all --verbose", "history"])
+@pytest.mark.parametrize("command", ["status --all", "status --all --verbose", "history"])
 def test_output_fits_the_terminal_and_keeps_ids_whole(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, command: str, columns: int
 ) -> None:
@@ -71,7 +69,33 @@ def test_output_fits_the_terminal_and_keeps_ids_whole(
     text = re.sub(r"\x1b\[[0-9;]*m", "", invoke_cli_without_capsys(*command.split()).out)
     assert max(map(len, text.splitlines())) <= columns
     assert [finding_id in text for finding_id in ids] == [True, True]
-    assert (text.count("region us-east-1"), text.count("vendor")) == (1, 8)
+    headings = 2 if "--verbose" in command else 1  # What was not compared has its own.
+    assert (text.count("region us-east-1"), text.count("vendor")) == (headings, 8)
+
+
+def test_filtered_status_counts_what_it_left_out(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 90
+    stack.scan()
+    note = "The filters left out 1 open finding (1 medium)."
+    option = ("--severity", "critical")
+    assert run_status(*option).splitlines()[:2] == ["No finding matches the filters.", note]
+    assert note in invoke_cli_without_capsys("status", *option, "--format", "csv").err
+    report = json.loads(run_status(*option, "--json"))
+    assert (report["filterNote"], report["stacks"][0]["filteredCount"]) == (note, 1)
+    assert run_status("--owner", "other").startswith("No scanned stack matches the filters.")
+    assert "left out" not in run_status("--severity", "medium")
+
+    stack.accept("Queue", "--reason", "slow consumer")
+    stack.scan()
+    assert "The filters left out 1 hidden finding." in run_status(*option)
+
+
+def test_history_quotes_the_live_value_only_in_its_text(stack: WatchedStack) -> None:
+    stack.live["Queue"] = 90
+    stack.scan()
+    assert "VisibilityTimeout changed from 30 to 90" in invoke_cli_without_capsys("history").out
+    (event,) = json.loads(invoke_cli_without_capsys("history", "--json").out)["events"]
+    assert event["title"] == "VisibilityTimeout changed"
 
 
 def test_suppressed_finding_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

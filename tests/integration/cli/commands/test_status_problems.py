@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
@@ -34,6 +35,17 @@ def test_one_denial_is_one_problem_and_no_finding(stacks: ListedStacks) -> None:
         assert (text.count(DENIAL), text.count(STACKS)) == (1, 1)
         assert "1 open finding in 1 of 3 stacks." in text
         assert "HIGH" not in text
+
+
+def test_stacks_come_newest_first_and_no_filter_hides_their_problems(stacks: ListedStacks) -> None:
+    stacks.faults["ec2", ""] = deny()
+    for name in ("Search", "Shop", "Billing"):
+        stacks.set_timeout(name, 90, "Admin")
+        stacks.scan()
+    names = re.findall(r"(?m)^stack (\w+) .*\(not fully scanned\)$", run_status())
+    assert names == ["Billing", "Shop", "Search"]
+    assert DENIAL in run_status("--severity", "critical")
+    assert "left out 2 open findings (2 medium) and 2 stacks (2 not fully scanned)." in run_status("Shop")
 
 
 def test_incomplete_stack_looks_clean_in_no_format(stacks: ListedStacks) -> None:

@@ -144,7 +144,7 @@ class TestAuthors:
         assert shop.list_authors() == {"VisibilityTimeout": "ana"}
         shop.records.append(late)
         assert shop.scan() == []
-        assert "Possibly by mal or ana" in shop.account.run("status").out
+        assert "possibly by mal or ana" in shop.account.run("status").out
         assert "possibly by mal or ana" in shop.account.run("history").out
         assert "possibly mal or ana" in shop.account.run("status", "--format", "csv").out
 

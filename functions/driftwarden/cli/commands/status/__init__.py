@@ -93,8 +93,8 @@ def status(options: StatusOptions) -> int:
     """List the open findings of all stacks that the deployment scans.
 
     It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
-    construct paths such as Shop/Orders, finding ids or account ids. --verbose adds the values that were not
-    compared, the stacks without drift, and the stacks that the deployment does not scan.
+    construct paths such as Shop/Orders, finding ids or account ids. --verbose adds the values of each edit,
+    what was not compared, the stacks without drift, and the stacks that the deployment does not scan.
     """
     from driftwarden.cli.commands.status.run import run_status
 

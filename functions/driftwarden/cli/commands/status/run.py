@@ -10,6 +10,7 @@ from typing import Final
 
 from driftwarden.cli.commands.status import StatusOptions
 from driftwarden.cli.commands.status.rows import CSV_COLUMNS, iter_rows, iter_unknown_rows
+from driftwarden.cli.commands.status.text import format_edits
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.status import StatusFilters, add_unwatched_stacks, build_status_report
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
@@ -18,6 +19,7 @@ from driftwarden.cli.output.listing import ListingEntry, describe_location, form
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.cli.walkthrough.items import iter_stored_items
 from driftwarden.cli.walkthrough.run import walk_through
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
@@ -34,7 +36,6 @@ from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.pages.download import download_pages
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.description import Entry, explain_once, list_changes
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.formats.csv import render_table
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -77,7 +78,10 @@ def run_status(options: StatusOptions) -> int:
     if options.interactive:
         walk_through(session.out, iter_stored_items(session, reports, report))
     elif report.list_findings() and is_terminal() and not (session.out.json or options.output):
+        if not options.verbose:
+            session.out.print_note("To see the values, add --verbose.")
         session.out.print_note(INTERACTIVE_HINT)
+        session.out.print_note(f"To respond in a browser: {format_cli_command(options.deployment, 'ui')}")
     return SUCCESS
 
 
@@ -113,10 +117,13 @@ def _write_report(
     match options.selected_format:
         case "text":
             edits = _select_edits(report, options)
-            entries = list(map(_build_edit_entry, edits, explain_once(edit.describe() for edit in edits)))
-            entries += map(_build_problem_entry, list_problems(report))
+            width = 0 if file else out.width
+            lines = list(format_edits(edits, report.generated_at, width, verbose=verbose))
+            entries = list(map(_build_problem_entry, list_problems(report)))
             entries += map(_build_row_entry, iter_unknown_rows(report, verbose=verbose))
-            out.print_lines([*format_entries(entries, out.width), *_format_summary(report, options)], file)
+            out.print_lines(
+                [*lines, *format_entries(entries, width), *_format_summary(report, options)], file
+            )
         case "csv":
             rows = list(iter_rows(report, suppressed=options.show_suppressed, verbose=verbose))
             out.write_document([render_table(CSV_COLUMNS, rows)], file)
@@ -155,24 +162,14 @@ def _select_edits(report: FleetReport, options: StatusOptions) -> list[StackEdit
     return edits
 
 
-def _build_edit_entry(edit: StackEdit, entry: Entry) -> ListingEntry:
-    location = describe_location(stack=edit.stack.stack, account=edit.stack.account, region=edit.stack.region)
-    headline = [entry.title]
-    if edit.findings[0].suppression:  # `entry.rating` would leave a narrow terminal no room for an id.
-        headline.append(f"({edit.findings[0].status})")
-    lines = [headline, [str(entry.resource), *location]]
-    for finding in entry.findings:
-        lines += [[f"  {text}"] for text in (*list_changes(finding), finding.id) if text]
-    lines += [[sentence] for sentence in entry.sentences]
-    return ListingEntry(label=entry.level.upper(), severity=entry.level, lines=lines, scope=location)
-
-
 def _format_summary(report: FleetReport, options: StatusOptions) -> Iterator[StyledLine]:
     """Yield the total, and a line for each kind of thing that was hidden or not checked."""
     if report.stacks:
         yield StyledLine(describe_total(report), "title")
     elif any(StackQuery.parse(name).name == UNMANAGED_STACK for name in options.names):
         yield StyledLine(_NO_UNMANAGED)
+    elif report.filter_note and not report.destroyed:
+        yield StyledLine("No scanned stack matches the filters.", "warn")
     elif not report.destroyed:
         yield StyledLine("No scan result was found, so nothing is known about drift.", "warn")
 
