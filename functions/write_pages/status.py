@@ -19,9 +19,9 @@ from driftwarden.reports.storage.keys import SCAN_LOG
 from driftwarden.reports.storage.s3 import ReportBucket
 from runtime.function import log_error
 
-MAX_READS: Final = 1_000
-"""Histories for one page, apart from those of the listed stacks."""
-MAX_READ_BYTES: Final = 32 * 2**20
+MAX_READS: Final = 400
+"""Histories for one page, apart from those of the listed stacks. With 12 findings, each takes about 13 ms."""
+MAX_READ_BYTES: Final = 16 * 2**20
 _LOG_PERIOD: Final = timedelta(days=1)
 """A log object's key has the day of its events, which can be before the day on which it was written."""
 _NOT_READ: Final = "It has a newer result than this page shows. Run `driftwarden status`."

@@ -42,6 +42,7 @@ class DiskBucket:
     def __init__(self, directory: Path) -> None:
         self._directory = directory / "objects"
         self._directory.mkdir(exist_ok=True)
+        self._listings: dict[str, list[str]] = {}
 
     def get_path(self, key: str) -> Path:
         return self._directory / quote(key, safe="")
@@ -55,7 +56,7 @@ class DiskBucket:
         if not (key := unquote(url.path[1:])):
             return _build_response(200, self._list_page(dict(parse_qsl(url.query))))
         path = self.get_path(key)
-        etag = _get_etag(path) if path.exists() else None
+        etag = get_etag(path) if path.exists() else None
         expected = request.headers.get("If-Match")
         if (expected and expected.decode() != etag) or (etag and "If-None-Match" in request.headers):
             return _build_response(412, b"<Error><Code>PreconditionFailed</Code></Error>")
@@ -67,20 +68,23 @@ class DiskBucket:
                 # The body has the `aws-chunked` encoding: a line with the size, and then the data.
                 for size, _, data in (chunk.partition(b"\r\n") for chunk in request.body):
                     file.write(data[: int(size, 16)])
-            return _build_response(200, b"", etag=_get_etag(path))
+            return _build_response(200, b"", etag=get_etag(path))
         if etag is None:
             return _build_response(404, b"<Error><Code>NoSuchKey</Code></Error>")
         return _build_response(200, path.read_bytes(), etag=etag)
 
     def _list_page(self, query: dict[str, str]) -> bytes:
-        start, keys = int(query.get("continuation-token", 0)), self.list_keys(query["prefix"])
+        start, prefix = int(query.get("continuation-token", 0)), query["prefix"]
+        if not start:  # Reading the directory for each page would count as the function's time.
+            self._listings[prefix] = self.list_keys(prefix)
+        keys = self._listings[prefix]
         parts, end = [], start + _PAGE_SIZE
         for key in keys[start:end]:
             path = self.get_path(key)
             modified = datetime.fromtimestamp(path.stat().st_mtime, UTC)
             parts.append(
                 f"<Contents><Key>{key}</Key><LastModified>{modified:%Y-%m-%dT%H:%M:%S}.000Z</LastModified>"
-                f"<ETag>{_get_etag(path)}</ETag><ChecksumAlgorithm>CRC32</ChecksumAlgorithm>"
+                f"<ETag>{get_etag(path)}</ETag><ChecksumAlgorithm>CRC32</ChecksumAlgorithm>"
                 f"<ChecksumType>FULL_OBJECT</ChecksumType><Size>{path.stat().st_size}</Size>"
                 "<StorageClass>STANDARD</StorageClass></Contents>"
             )
@@ -90,7 +94,7 @@ class DiskBucket:
         return f"<ListBucketResult>{''.join(parts)}</ListBucketResult>".encode()
 
 
-def _get_etag(path: Path) -> str:
+def get_etag(path: Path) -> str:
     return f'"{path.stat().st_mtime_ns:032x}"'
 
 

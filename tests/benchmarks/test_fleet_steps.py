@@ -26,6 +26,9 @@ from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.discovery.inventory import build_scan_request
+from driftwarden.fleet.report.collect import _ROW_FORMAT
+from driftwarden.fleet.report.document import StackRow, build_fleet_report
+from driftwarden.fleet.report.rows import build_row
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState
@@ -42,7 +45,7 @@ from driftwarden.reports.storage.keys import (
     build_latest_key,
 )
 from scan_stack.handler import handler as scan_stack
-from tests.benchmarks.fleet_step import CONTEXT, DiskBucket
+from tests.benchmarks.fleet_step import CONTEXT, DiskBucket, get_etag
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import REGION, MemoryAccount, build_queue
@@ -108,18 +111,36 @@ class LargeFleet:
         """Store the history and the latest report of the original stack for every stack of the fleet."""
         history = FindingHistory.parse(objects[build_history_key(_ORIGINAL)])
         assert len(history.open_findings) == FINDINGS
-        original = list(_list_identifiers(history, _ORIGINAL, _SUFFIX))
-        pattern = re.compile(f"({'|'.join(original)})")
         keys = [build_latest_key(_ORIGINAL), build_history_key(_ORIGINAL)]
         if with_events:
             keys += [key for key in objects if key.startswith(SCAN_LOG)]
-        templates = [(pattern.split(key), pattern.split(objects[key].decode())) for key in keys]
+        for original in keys:
+            for key, text in self._copy_texts(history, original, objects[original].decode()):
+                self._bucket.get_path(key).write_text(text)
+
+    def store_summary(self, objects: dict[str, bytes]) -> None:
+        """Store the fleet's report of the copied results. The summary step takes minutes to build it."""
+        history = FindingHistory.parse(objects[build_history_key(_ORIGINAL)])
+        original = build_row(history).model_dump_json(by_alias=True, exclude_defaults=True)
+        rows = []
+        for text, *keys in self._copy_texts(
+            history, original, build_history_key(_ORIGINAL), build_latest_key(_ORIGINAL)
+        ):
+            etags = [get_etag(self._bucket.get_path(key)).strip('"') for key in keys]
+            rows.append(
+                StackRow.model_validate(json.loads(text) | {"etags": " ".join([_ROW_FORMAT, *etags])})
+            )
+        report = build_fleet_report(rows, now=datetime.now(UTC))
+        self._bucket.get_path(f"{FLEETS}all/latest.json").write_bytes(report.to_json_bytes())
+
+    def _copy_texts(self, history: FindingHistory, *texts: str) -> Iterator[list[str]]:
+        """Yield the texts for each stack, with its identifiers instead of those of the original."""
+        original = list(_list_identifiers(history, _ORIGINAL, _SUFFIX))
+        templates = [re.split(f"({'|'.join(original)})", text) for text in texts]
         for number, place in enumerate(product(_ACCOUNTS, _REGIONS, self._names)):
             stack = StackId(*place, SourceKind.CLOUDFORMATION)
             own = dict(zip(original, _list_identifiers(history, stack, f"{number:08X}"), strict=True))
-            for template in templates:
-                key, text = ("".join(own.get(part, part) for part in parts) for parts in template)
-                self._bucket.get_path(key).write_text(text)
+            yield ["".join(own.get(part, part) for part in parts) for parts in templates]
 
     def prepare_digest(self) -> None:
         """Queue `CHANGES` edits of every stack, in objects of 100, and make the weekly list due."""
@@ -264,8 +285,8 @@ def test_pages_of_a_large_fleet(
     for name, value in (_ENVIRONMENT | {"PAGE_SETTINGS": '{"stacks": [], "fleets": ["all"]}'}).items():
         monkeypatch.setenv(name, value)
     fleet, bucket, results = LargeFleet(tmp_path, PAGE_STACKS), DiskBucket(tmp_path), dict[str, Any]()
-    fleet.run_step("discover", "first")
-    fleet.copy_results(_scan_original(fleet), with_events=True)
+    objects = _scan_original(fleet)
+    fleet.copy_results(objects, with_events=True)
 
     def write_pages(name: str) -> str:
         bucket.get_path(EVENT_CACHE_KEY).unlink(missing_ok=True)
@@ -274,9 +295,7 @@ def test_pages_of_a_large_fleet(
 
     def run() -> None:
         assert "No run has finished" in write_pages("Pages, during the first run")
-        # The first summary writes each history after it has read it, so only the second has current rows.
-        for name in ("first", "second"):
-            fleet.run_step("summarize", name)
+        fleet.store_summary(objects)
         for name, step in (("Pages, 1% of stacks scanned", 100), ("Pages, all stacks scanned", 1)):
             fleet.touch_histories(step)
             page = write_pages(name)

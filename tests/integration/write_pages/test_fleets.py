@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from datetime import UTC, datetime
-from typing import Any
 from unittest.mock import Mock
 
 import pytest
@@ -15,7 +14,8 @@ from driftwarden.core.errors import PublishError
 from driftwarden.fleet.deployment.status import StatusScope, load_status
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.reports.storage.s3 import ReportBucket
-from tests.support.memory.memory_aws import ACCOUNT, build_client_error
+from scan_stack.response import ScanFailed
+from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import PUBLIC, STACKS, Shops, fleet, new_fleet
 from tests.support.notifications.digests import CONTEXT, write_status_page
 from write_pages.handler import handler
@@ -136,20 +136,12 @@ class TestMoreChangesThanOnePageReads:
         assert [row.stack for row, _ in report.list_findings()] == ["Shop3"]
         assert (report.totals.stacks, report.totals.not_scanned) == (6, 0)
 
-    def test_failed_scan_is_shown(self, fleet: Shops, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_failed_scan_is_shown(self, fleet: Shops) -> None:
         scan(fleet, *STACKS)
-        call = fleet.account.call
-
-        def deny_stack(operation: str, request: dict[str, Any]) -> dict[str, Any]:
-            if "StackName" in request:
-                raise build_client_error("AccessDenied", operation)
-            return call(operation, request)
-
-        monkeypatch.setattr(fleet.account, "call", deny_stack)
-        scan(fleet, "Shop3")
-        assert [(row.stack, row.exit_status) for row in load_page_report().stacks if row.problem] == [
-            ("Shop3", 2)
-        ]
+        fleet.account.api.errors["DescribeStacks"] = "AccessDenied"
+        with pytest.raises(ScanFailed):
+            scan(fleet, "Shop3")
+        assert [row.stack for row in load_page_report().stacks if "AccessDenied" in row.problem] == ["Shop3"]
 
     def test_unread_stack_with_a_new_event_is_not_clean(self, fleet: Shops) -> None:
         fleet.edit("Shop3", "Shop4", Policy=PUBLIC)

@@ -110,7 +110,7 @@ def test_history_has_titles_and_no_values(shop: WatchedStack) -> None:
         shop.live["Queue"] = seconds
         shop.scan()
     assert "pages%2Fhistory.html" in write_page(shop, "Shop")
-    assert {row.partition(" (AWS::")[0] for row in read_history(shop)} == {
+    assert {re.split(" (?:EC2|SQS) ", row)[0] for row in read_history(shop)} == {
         "CRITICAL port 22 is open to the internet Group",
         "Was high VisibilityTimeout changed Queue",
     }
