@@ -12,8 +12,8 @@ from tests.support.memory.memory_fleet import Alert, MemoryFleet
 from tests.support.memory.tool_estate import ToolEstate, build_policy, build_task_definition, get_service_arn
 from tests.support.notifications.digests import run_digest
 
-MAX_LINES = 50
-"""Five entries of eight lines, and ten for the introduction and the commands."""
+MAX_LINES = 51
+"""Five entries of eight lines, and eleven for the introduction and the commands."""
 MAX_TEAM_MESSAGES = 20
 
 
