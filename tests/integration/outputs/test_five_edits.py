@@ -135,7 +135,7 @@ class Shop:
         """Collect the text of the latest page with a prefix."""
         key = self.s3.list_objects_v2(Bucket="reports", Prefix=prefix)["Contents"][-1]["Key"]
         page = self.s3.get_object(Bucket="reports", Key=key)["Body"].read().decode()
-        page = re.sub(r"(?s)<(head|script|style|select)\b.*?</\1>", "", page)
+        page = re.sub(r"(?s)<(head|script|style|select|svg)\b.*?</\1>", "", page)
         page = re.sub(r"</(li|p|summary)>|(?=<h2)", "\n", page.replace("<wbr>", ""))
         lines = html.unescape(re.sub("<[^>]*>", " ", page)).splitlines()
         self.outputs[name].append("\n".join(" ".join(line.split()) for line in lines if line.strip()))

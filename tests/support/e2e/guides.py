@@ -52,7 +52,7 @@ def answer_audit(reviewer: Person) -> None:
     """Find who hid the finding of `Billing`, and who decided on its revert, with only the S3 console."""
     assert "pages" in reviewer.gate.deployment.write_pages()
     page = _follow_link(reviewer, _open_page(reviewer, "pages/status.html"), "history.html")
-    text = " ".join(row for row in list_rows(page) if "in Billing" in row and "DelaySeconds changed" in row)
+    text = " ".join(row for row in list_rows(page) if "in Billing" in row and "DelaySeconds" in row)
     users = f"arn:aws:iam::{ACCOUNT}:user"
     assert f'accepted by {users}/Responder (reported) : "intended change"' in text
     assert f'ignored by {users}/Responder (reported) : "changed by another tool"' in text

@@ -9,7 +9,8 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import SourceKind, StackId
 from driftwarden.findings.log.event import SCAN_EVENTS, format_event
-from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
+from driftwarden.findings.log.recent import RecentEvents, list_recent_objects, load_recent_events
+from driftwarden.fleet.report.document import FleetReport
 from driftwarden.pages.history import render_history_page
 from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG, build_log_key
 from tests.support.reports.memory_bucket import MemoryBucket
@@ -36,10 +37,13 @@ def add_event(bucket: MemoryBucket, event: str = "opened", days: float = 0, **fi
     return key
 
 
-def render_history(bucket: MemoryBucket) -> str:
+def load_events(bucket: MemoryBucket) -> RecentEvents:
+    return load_recent_events(bucket, list_recent_objects(bucket, NOW.date()), {})
+
+
+def render_history(bucket: MemoryBucket, report: FleetReport | None = None) -> str:
     """Return the history page at `NOW`."""
-    recent = load_recent_events(bucket, list_recent_objects(bucket, NOW.date()), {})
-    return render_history_page(recent, "Driftwarden", bucket.get_url, NOW).decode()
+    return render_history_page(load_events(bucket), "Driftwarden", bucket.get_url, NOW, report).decode()
 
 
 def render_hostile_history() -> bytes:

@@ -76,7 +76,7 @@ def assert_self_contained(page: ParsedPage) -> None:
             "tr",
         ),
         *("th", "tbody", "td", "span", "code", "pre", "details", "summary", "footer", "script"),
-        *("svg", "rect", "h3"),
+        *("h3", "ol", "small", "figure", "figcaption", "svg", "g", "line", "rect", "text"),
     }
     for _, attributes in page.elements:
         assert not {"src", "srcset", "style", "background", "action", "data"} & attributes.keys()

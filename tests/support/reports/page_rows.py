@@ -8,5 +8,9 @@ _ROW = re.compile(r'<details class="entry \w+" data-level=.*?</div></details>', 
 
 def list_rows(page: str) -> list[str]:
     """Return the text of each expanded row, with single spaces."""
-    rows = (re.sub("<[^>]*>", " ", row.replace("<wbr>", "")) for row in _ROW.findall(page))
-    return [" ".join(html.unescape(row).split()) for row in rows]
+    return list(map(get_text, _ROW.findall(page)))
+
+
+def get_text(markup: str) -> str:
+    """Return the text without tags, with single spaces."""
+    return " ".join(html.unescape(re.sub("<[^>]*>", " ", markup.replace("<wbr>", ""))).split())

@@ -203,10 +203,10 @@ class TestStatusPage:
         result = run("status", "--format", "html", "--reports-bucket", "reports", "-o", str(page))
         assert result.status == 0
         text = page.read_text(encoding="utf-8")
-        order = [text.rindex(f">{name}<span") for name in ("Billing", "Shop", "Quiet")]
+        order = [text.rindex(f"<h2>{name}</h2>") for name in ("Billing", "Shop", "Quiet")]
         assert order == sorted(order)
-        assert "1 critical" in text
-        assert "none open" in text
+        assert '<b>1</b> <span class="level">critical' in text
+        assert "No drift" in text[order[-1] :]
 
     def test_escapes_hostile_names(self, run: CliRunner) -> None:
         save_stack_history(EVIL, build_tracked_finding(EVIL))

@@ -10,6 +10,7 @@ from tests.support.reports.fixtures import (
     redactor,
     timeline,
 )
+from tests.support.reports.fleet_reports import report
 
 __all__ = [
     "destinations",
@@ -19,5 +20,6 @@ __all__ = [
     "failure_report",
     "finding",
     "redactor",
+    "report",
     "timeline",
 ]

@@ -54,6 +54,7 @@ class LogListing:
     objects: list[LogObject]
     has_older: bool
     omitted: list[str]
+    incomplete_days: set[str]
 
     @property
     def keys(self) -> list[str]:
@@ -97,23 +98,27 @@ def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
     days = [(today - timedelta(days=age)).isoformat() for age in range(RECENT_DAYS + 1)]
     objects = [item for prefix in (SCAN_LOG, GATE_LOG) for item in _list_newest(bucket, prefix, days)]
     objects.sort(key=lambda item: (item.day, item.written_at), reverse=True)
-    counts = Counter(f"{item.prefix}{item.day}/" for item in objects)
+    counts = Counter((item.prefix, item.day) for item in objects)
+    truncated = [folder for folder, count in counts.items() if count == MAX_LISTED_PER_DAY]
     return LogListing(
         first_day=days[-1],
         objects=objects[:MAX_OBJECTS],
         has_older=len(objects) > MAX_OBJECTS,
         omitted=[
-            f"Only the first {count:,} objects in {folder} were listed."
-            for folder, count in counts.items()
-            if count == MAX_LISTED_PER_DAY
+            f"Only the first {MAX_LISTED_PER_DAY:,} objects in {prefix}{day}/ were listed."
+            for prefix, day in truncated
         ],
+        incomplete_days={day for _, day in truncated},
     )
 
 
 def load_recent_events(bucket: ReportBucket, listing: LogListing, cached: Mapping[str, str]) -> RecentEvents:
     """Load up to `MAX_BYTES` of events. Only the objects that are not `cached` are read."""
     recent = RecentEvents(
-        first_day=listing.first_day, has_older=listing.has_older, omitted=[*listing.omitted]
+        first_day=listing.first_day,
+        has_older=listing.has_older,
+        omitted=[*listing.omitted],
+        incomplete_days={*listing.incomplete_days},
     )
     selected = _select_newest(listing.objects, recent)
 

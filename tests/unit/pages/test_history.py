@@ -8,8 +8,10 @@ import pytest
 
 from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
+from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.reports.sentence import summarize_for_log
-from tests.support.findings.events import NOW, add_event, render_history, render_hostile_history
+from tests.support.findings.events import NOW, SHOP, add_event, render_history, render_hostile_history
+from tests.support.reports.fleet_reports import make_finding_row, make_row
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.reports.page_rows import list_rows
 
@@ -80,6 +82,20 @@ def test_approval_that_a_scanner_wrote_is_named_and_not_shown(bucket: MemoryBuck
 def test_event_of_an_earlier_release_is_named_by_its_path(bucket: MemoryBucket) -> None:
     add_event(bucket, title="")
     assert list_rows(render_history(bucket))[0].startswith("MEDIUM drift of DelaySeconds Queue")
+
+
+def test_only_a_live_edit_has_the_title_of_the_status(bucket: MemoryBucket) -> None:
+    add_event(bucket, days=4, finding_id="Unlisted", logical_id="Unlisted")
+    for event, days in (("opened", 3), ("ended", 2), ("opened", 1)):
+        add_event(bucket, event, days, finding_id="Queue")
+    stack = make_row(SHOP.name, account=SHOP.account, region=SHOP.region, source=SHOP.source)
+    stack.findings.append(make_finding_row("Queue"))
+    page = render_history(bucket, build_fleet_report([stack], now=NOW))
+    assert [row.partition(" SQS Queue")[0] for row in list_rows(page)] == [
+        "MEDIUM DelaySeconds changed from 0 to 5 Queue",
+        "Was medium DelaySeconds drifted Queue",
+        "MEDIUM DelaySeconds drifted Unlisted",
+    ]
 
 
 def test_hostile_text_is_escaped() -> None:

@@ -34,16 +34,17 @@ MEASURE_FRAMES = """<script>
 onload = () => {
   document.body.textContent = JSON.stringify(Array.from(document.querySelectorAll("iframe"), frame => {
     const page = frame.contentDocument, root = page.documentElement, form = page.forms.filter;
-    const countRows = () => [...page.querySelectorAll("[data-level]")].filter(e => e.offsetHeight).length;
-    const result = {filter: !form.hidden, rows: countRows()};
+    const count = selector => [...page.querySelectorAll(selector)].filter(e => e.checkVisibility()).length;
+    const result = {filter: !form.hidden};
     const entries = [...page.querySelectorAll(".entry")];
     // Otherwise, an entry has only an estimated height until it is painted.
     entries.forEach(e => e.style.contentVisibility = "visible");
-    const boxes = entries.map(e => e.getBoundingClientRect());
+    const boxes = entries.filter(e => e.checkVisibility()).map(e => e.getBoundingClientRect());
     result.visible = boxes.filter(box => box.bottom <= frame.height).length;
     const notice = page.querySelector(".notice").getBoundingClientRect();
     result.noticeIsOneLineAbove = notice.height > 0 && notice.height < 40 && notice.bottom <= boxes[0].top;
     page.querySelectorAll("details").forEach(e => e.open = true);
+    result.rows = count("[data-level]");
     result.overflow = [root, ...entries].filter(e => e.scrollWidth > e.clientWidth).length;
     const isId = e => !e.children.length && /-[0-9a-f]{24}/.test(e.textContent);
     const ids = [...page.querySelectorAll("code, code span")].filter(isId);
@@ -55,9 +56,10 @@ onload = () => {
     result.idsStayWhole = ids.length > 0 && ids.every(e => countLines(e) <= 1);
     const blocks = [...page.querySelectorAll("code")].filter(e => getComputedStyle(e).display !== "inline");
     result.clipped = blocks.filter(e => e.scrollWidth > e.clientWidth).length;
+    page.querySelectorAll("details").forEach(e => e.open = false);
     form.elements.text.value = "orders";
     form.dispatchEvent(new Event("input"));
-    return {...result, matches: countRows()};
+    return {...result, matches: count(".entry"), stacks: count("header[data-level]")};
   }));
 };
 </script>"""
@@ -87,12 +89,13 @@ def measure(folder: Path, pages: list[str], sizes: list[tuple[int, int]]) -> Any
     return json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0])
 
 
-def test_first_screen_has_six_entries_on_a_desktop_and_two_on_a_phone(tmp_path: Path) -> None:
+def test_first_screen_has_several_entries_on_a_desktop_and_two_on_a_phone(tmp_path: Path) -> None:
     pages = render_sample_pages()
     for name, page in pages.items():
         (tmp_path / f"{name}.html").write_text(page, encoding="utf-8")
     results = measure(tmp_path, list(pages), [(1280, 800), (390, 844)])
-    for result, minimum in zip(results, (6, 6, 6, 2, 2, 2), strict=True):
+    # The status page folds the edits of a stack after the fourth.
+    for result, minimum in zip(results, (4, 6, 6, 2, 2, 2), strict=True):
         assert result["visible"] >= minimum
         assert result == result | FITS | {"noticeIsOneLineAbove": True, "matches": 1}
 
@@ -117,3 +120,4 @@ def test_pages_fit_and_filter_without_csp_violations(
     results = measure(tmp_path, ["index", "report", "history"], [(360, 800), (1000, 800), (1280, 800)])
     for result, count in zip(results, (7, 8, 4) * 3, strict=True):
         assert result == result | FITS | {"rows": count, "matches": 2}
+    assert results[0]["stacks"] == 1
