@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
 from driftwarden.fleet.report.document import build_fleet_report
@@ -85,11 +86,11 @@ def test_event_of_an_earlier_release_is_named_by_its_path(bucket: MemoryBucket) 
 
 
 def test_only_a_live_edit_has_the_title_of_the_status(bucket: MemoryBucket) -> None:
-    add_event(bucket, days=4, finding_id="Unlisted", logical_id="Unlisted")
+    add_event(bucket, days=4, logical_id="Unlisted")
     for event, days in (("opened", 3), ("ended", 2), ("opened", 1)):
-        add_event(bucket, event, days, finding_id="Queue")
+        add_event(bucket, event, days)
     stack = make_row(SHOP.name, account=SHOP.account, region=SHOP.region, source=SHOP.source)
-    stack.findings.append(make_finding_row("Queue"))
+    stack.findings.append(make_finding_row("Queue", id=compute_finding_id(SHOP, "Queue", "DelaySeconds")))
     page = render_history(bucket, build_fleet_report([stack], now=NOW))
     assert [row.partition(" SQS Queue")[0] for row in list_rows(page)] == [
         "MEDIUM DelaySeconds changed from 0 to 5 Queue",
