@@ -20,6 +20,7 @@ from driftwarden.reports.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import list_rows, run_status
 from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack, add_other_stack
+from tests.support.reports.page_rows import get_text
 
 
 def store_summary(stack: WatchedStack) -> None:
@@ -223,7 +224,7 @@ def test_exported_page_leaves_out_a_reverted_finding(stack: WatchedStack, tmp_pa
     latest = stack.objects[LATEST]
     stack.revert("Ssh", 0)
     page = export_stack_page(tmp_path)
-    assert (port in page, timeout in page, "<b>0</b> critical" in page) == (False, True, True)
+    assert (port in page, timeout in page, " 0 critical" in get_text(page)) == (False, True, True)
     assert re.search(r"Ended after this scan.*tcp:22.*A revert restored", page, re.DOTALL)
     assert (list_rows(column="id"), stack.objects[LATEST]) == ([timeout], latest)
 
@@ -255,7 +256,7 @@ def test_exported_page_shows_an_acceptance_until_its_value_is_gone(
     stack.accept("Queue", "--reason", "slow consumer")
     stack.scan(only="Queue")
     page = export_stack_page(tmp_path)
-    assert ("<b>0</b> medium" in page, "slow consumer" in page) == (True, True)
+    assert (" 0 medium" in get_text(page), "slow consumer" in page) == (True, True)
     stack.scan()
     stack.live["Queue"] = 30
     stack.scan(only="Queue")
@@ -267,7 +268,8 @@ def test_exported_page_counts_a_finding_of_a_partial_scan(stack: WatchedStack, t
     stack.live["Queue"] = 90
     stack.scan(only="Queue")
     page = export_stack_page(tmp_path)
-    assert ("from 30 to 90" in page, "<b>1</b> medium" in page, 'class="good"' in page) == (True, True, False)
+    assert ("from 30 to 90" in page, 'class="good"' in page) == (True, False)
+    assert " 1 medium" in get_text(page)
 
 
 def test_destroyed_stack_is_counted_and_listed_on_request(stack: WatchedStack) -> None:

@@ -53,7 +53,7 @@ def test_incomplete_stack_looks_clean_in_no_format(stacks: ListedStacks) -> None
     stacks.scan()
     for text in read_text_and_page():
         assert "No open findings, but not everything could be checked." in text
-        assert not [word for word in ("GOOD", "none open") if word in text]
+        assert not [word for word in ("dot good", "No drift", "No open edits") if word in text]
     assert list_rows("--severity", "critical") == ["not fully compared"] * 3
     assert "clean" not in list_rows("--verbose")
     report = json.loads(run_status("--json"))
