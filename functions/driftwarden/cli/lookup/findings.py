@@ -118,16 +118,6 @@ def load_stored_stack(session: CommandSession, bucket: ReportBucket, stack: Stac
     return StoredFinding(stack, stored.content, load_latest_report(bucket, stack))
 
 
-def list_stored_findings(
-    session: CommandSession, bucket: ReportBucket, stack: StackId, ids: Iterable[str]
-) -> list[StoredFinding]:
-    """Return a stack's open, suppressed or ended findings with these complete ids, without a scan.
-
-    They are in the order of `ids`. An id that the history lacks is left out. Raises PublishError.
-    """
-    return list(select_findings(bucket, load_stored_stack(session, bucket, stack), ids).values())
-
-
 def select_findings(
     bucket: ReportBucket, stored: StoredFinding, ids: Iterable[str]
 ) -> dict[str, StoredFinding]:

@@ -9,11 +9,12 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
-from driftwarden.cli.lookup.findings import list_stored_findings
+from driftwarden.cli.lookup.findings import load_stored_stack, select_findings
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.responses.review import NotAcceptableError, review_finding
 from driftwarden.cli.session import CommandSession
 from driftwarden.compare.severity.revert_concerns import may_be_containment
+from driftwarden.core.finding_ids import complete_id
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
@@ -127,9 +128,8 @@ class StoredEdit:
         if finding is None or not self.is_open:
             return {}
         choices = {"revert": self._offer_revert(finding)}
-        if self._commands.can_accept(finding):
-            choices["accept"] = self._offer_accept(finding)
         if finding.path and not finding.severity.is_leaked_key:
+            choices["accept"] = self._offer_accept(finding)
             choices["ignore"] = self._offer_ignore(finding)
         if self._commands.can_keep(finding):
             choices["keep"] = self._offer_keep()
@@ -137,11 +137,11 @@ class StoredEdit:
 
     @cached_property
     def _findings(self) -> dict[str, Finding]:
-        """The reported values by id, the leading one first. The history can know an author that they lack."""
+        """The reported values by id, the leading one first. The history adds what a report lacks."""
         return {
-            item.id: replace(item.finding, status=item.stored.tracked.status)
+            item.id: replace(item.finding, status=tracked.status, rule_roles=tracked.assessment.rule_roles)
             for item in (self.leading, *self.items)
-            if item.finding and item.stored.tracked
+            if item.finding and (tracked := item.stored.tracked)
         }
 
     @cached_property
@@ -169,6 +169,8 @@ class StoredEdit:
             if not leading.path:  # The steps say how to recover a deleted resource.
                 return Choice(steps=list(commands.iter_remediation_steps([leading])))
             return Choice(steps=[NextStep(advice)])
+        if self.stack.row.is_excluded:
+            return Choice(steps=[NextStep("To revert it, remove the stack's exclusion from the rule file")])
         if not commands.gate:
             text = "The deployment does not revert this stack. To revert it with your own permissions"
             return Choice(steps=[NextStep(text, commands.format_revert(leading, *self._offer.reverted[1:]))])
@@ -186,6 +188,11 @@ class StoredEdit:
         return Choice(options, steps)
 
     def _offer_accept(self, leading: Finding) -> Choice:
+        if status := self._commands.failed_status:
+            text = (
+                f"The stack is {status}, so a failed deploy may have set this value. Repair the stack first"
+            )
+            return Choice(steps=[NextStep(text)])
         try:
             review_finding(self.session, replace(self.leading, is_named=True))
         except NotAcceptableError as error:
@@ -236,14 +243,25 @@ class StoredEdit:
 def load_edit(
     session: CommandSession, bucket: ReportBucket, stack: StackView, finding_id: str
 ) -> StoredEdit | None:
-    """Return the edit of a finding, or None if the history lacks it. Raises PublishError if S3 fails."""
+    """Return the edit of a finding, or None if the history lacks it.
+
+    Raises:
+        UsageError: The id is cut off, and several findings start with it.
+        PublishError: S3 failed.
+    """
+    stored = load_stored_stack(session, bucket, stack.row.stack_id)
+    if stored.history is None:
+        return None
+    matches = [known for known in stored.history.findings_by_id if known.startswith(finding_id)]
+    if not matches:
+        return None
+    # The page of a cut id has the complete one in its fingerprint.
+    finding_id = complete_id(finding_id, matches)
     ids = [finding_id]
     if listed := stack.edits_by_id.get(finding_id):
         ids = [row.id for row in listed.findings]
-    stored = list_stored_findings(session, bucket, stack.row.stack_id, ids)
-    items = {item.id: item for item in map(SelectedFinding.from_history, stored)}
-    if finding_id not in items:
-        return None
+    selected = select_findings(bucket, stored, ids).values()
+    items = {item.id: item for item in map(SelectedFinding.from_history, selected)}
     entry = find_edit(finding_id, map(_describe_state, items.values()))
     return StoredEdit(session, stack, entry, [items[item.id] for item in entry.findings], items[finding_id])
 

@@ -18,7 +18,7 @@ from driftwarden.cli.ui.choices import Choice, StoredEdit, identify_values, load
 from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
 from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
 from driftwarden.cli.ui.tokens import TokenStore
-from driftwarden.core.finding_ids import complete_id, describe_unknown_id, find_stack, is_short_id
+from driftwarden.core.finding_ids import describe_unknown_id, find_stack
 from driftwarden.pages.values import list_value_changes
 from driftwarden.reports.description import describe_baseline, to_sentence
 
@@ -164,12 +164,8 @@ class EditPage:
         stack_id = find_stack([finding_id], stacks)
         if stack_id is None:
             return None
-        stack = stacks[stack_id]
-        # The page of a cut id has the complete one in its fingerprint.
-        if is_short_id(finding_id):
-            finding_id = complete_id(finding_id, stack.edits_by_id)
         session, _ = self._workspace.open_session()
-        return load_edit(session, self._workspace.open_reports(), stack, finding_id)
+        return load_edit(session, self._workspace.open_reports(), stacks[stack_id], finding_id)
 
 
 def _select_ids(edit: StoredEdit, response: str) -> list[str]:

@@ -168,11 +168,13 @@ class Workspace:
             loaded_at=now,
             report=report,
             stacks={view.row.stack_id: view for view in list_stack_views(report, known)},
-            history=_load_history(reports, now, history),
+            history=_load_history(reports, now, history, self.redactor),
         )
 
 
-def _load_history(reports: ReportBucket, now: datetime, last: LoadedHistory | None) -> LoadedHistory:
+def _load_history(
+    reports: ReportBucket, now: datetime, last: LoadedHistory | None, redactor: Redactor
+) -> LoadedHistory:
     listing = list_recent_objects(reports, now.date())
     if last and last.keys == listing.keys and not last.recent.errors:
         return last
@@ -181,4 +183,5 @@ def _load_history(reports: ReportBucket, now: datetime, last: LoadedHistory | No
     else:  # The page function's copy saves up to 1,000 requests.
         bodies = (reports.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})).bodies
     recent = load_recent_events(reports, listing, bodies)
+    recent.omitted = list(map(redactor.sanitize_text, recent.omitted))
     return LoadedHistory(listing.keys, recent, list_history_rows(recent))

@@ -171,7 +171,8 @@ def test_stored_findings_include_ended_ones_and_omit_unknown_ids(shop: Shop) -> 
     shop.stack.live["Queue"] = shop.stack.template["Queue"]
     shop.stack.scan()
     bucket = require_reports_bucket(shop.session)
-    found = findings.list_stored_findings(shop.session, bucket, shop.stack.id, [shop.queue, "x", shop.tag])
+    stored = findings.load_stored_stack(shop.session, bucket, shop.stack.id)
+    found = findings.select_findings(bucket, stored, [shop.queue, "x", shop.tag]).values()
     assert [item.id for item in found] == [shop.queue, shop.tag]
 
 
