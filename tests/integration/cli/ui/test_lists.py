@@ -1,0 +1,165 @@
+"""The overview, a stack and the history, and what every page has."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from tests.support import clock
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.shops import PUBLIC
+from tests.support.ui.browser import Browser, open_every_page
+from tests.support.ui.deployment import MemoryDeployment
+
+
+def test_empty_views_say_so(empty: MemoryDeployment) -> None:
+    browser = Browser()
+    assert "No stack has been scanned yet" in browser.open("/").text
+    assert "No events" in browser.open("/history").text
+    assert "No request is waiting" in browser.open("/approvals").text
+
+
+def test_every_page_names_the_caller_and_its_age_and_writes_nothing(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    browser = Browser()
+    edit = browser.open_edit(finding)
+    edit.press("Request revert", reason="undo")
+    shop.requests.clear()
+    pages = [*open_every_page(browser), edit.press("Preview acceptance", reason="tuned")]
+    kinds = {page.path.split("/")[1] for page in pages}
+    assert kinds == {"", "stacks", "edits", "history", "approvals", "plans"}
+    for page in pages:
+        assert page.status == 200
+        assert f"user/ann Account {ACCOUNT}" in page.read(".caller")
+        assert "as of 2026-12-31 09:" in page.read(".age")
+        for label in page.buttons:
+            browser.send("GET", page.url, query_string=page.get_fields(label) | {"reason": ["a link"]})
+    assert shop.list_writes() == []
+
+
+def test_stack_looks_clean_only_after_a_full_scan(empty: MemoryDeployment) -> None:
+    empty.watch()
+    browser = Browser()
+    stack = browser.open("/").follow("Shop")
+    assert "may have drifted" in stack.text
+
+    stack = stack.press("Scan now")
+    assert stack.headline == "The scan has finished"
+    assert "No drift" in browser.open("/").text
+
+    empty.account.fault = "GetQueueAttributes"
+    partial = stack.press("Scan now")
+    assert partial.headline == "The scan could not compare everything"
+    assert "No drift" not in partial.text + browser.open("/").text
+
+    empty.account.api.errors["GetTemplate"] = "AccessDenied"
+    failed = stack.press("Scan now")
+    assert failed.headline == "The scan has no result"
+    for page in (failed.reload(), browser.open("/")):
+        assert "cloudformation:GetTemplate" in page.list_texts("main .notice")[0]
+        assert "No drift" not in page.text
+
+
+def test_scan_shows_the_new_edit_and_a_reload_does_not_repeat_it(shop: MemoryDeployment) -> None:
+    stack = Browser().open("/").follow("Shop")
+    shop.edit_queue(VisibilityTimeout=60)
+    stack = stack.press("Scan now")
+    assert "The stack has 1 open edit." in stack.text
+    assert "from 30 to 60" in stack.text
+    assert stack.reload().headline == ""
+    assert shop.list_writes() == ["Invoke"]
+
+
+def test_scan_of_a_deleted_stack_leads_to_the_overview(shop: MemoryDeployment) -> None:
+    stack = Browser().open("/").follow("Shop")
+    del shop.account.api.stacks["Shop"]
+    page = stack.press("Scan now")
+    assert (page.status, page.path) == (200, "/")
+    assert "no longer listed" in page.headline
+
+
+def test_status_is_kept_until_it_is_old_or_refreshed(shop: MemoryDeployment) -> None:
+    browser = Browser()
+    overview = browser.open("/")
+    shop.drift(VisibilityTimeout=60)
+    assert overview.reload().edit_ids == []
+    assert "from 30 to 60" in overview.follow("Refresh").text
+
+    shop.drift(VisibilityTimeout=90)
+    clock.advance(timedelta(minutes=1))
+    assert "is now 90" in browser.open("/history").text
+
+    shop.account.reads.clear()
+    overview.follow("Refresh")
+    assert [key for key in shop.account.reads if key.startswith(("findings/", "events/"))] == []
+
+
+def test_events_that_could_not_be_read_are_named_and_read_again(shop: MemoryDeployment, finding: str) -> None:
+    shop.account.fault = "GetObject events/scan/"
+    history = Browser().open("/history")
+    assert "some events are not shown" in history.text
+    shop.account.fault = ""
+    assert history.follow("Refresh").edit_ids == [finding]
+
+
+def test_same_edit_in_many_stacks_is_one_row_without_a_button(empty: MemoryDeployment) -> None:
+    ids = []
+    for name in ("Blog", "Shop", "Wiki"):
+        empty.watch(name)
+        ids.append(empty.drift(name, VisibilityTimeout=60))
+    overview = Browser().open("/")
+    assert overview.text.count("from 30 to 60") == 1
+    shared = overview.follow("in 3 stacks")
+    assert sorted(shared.edit_ids) == sorted(ids)
+    assert shared.buttons == []
+
+
+def test_search_filters_and_pages(
+    shop: MemoryDeployment, finding: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shop.watch("Blog")
+    public = shop.drift("Blog", Policy=PUBLIC)
+    browser = Browser()
+    for path, category in (("/", "us-east-1"), ("/history", "open")):
+        page = browser.open(path)
+        assert page.edit_ids == [public, finding]
+        assert page.press("Filter", text="OPS  timeout").edit_ids == [finding]
+        assert page.press("Filter", text="changed from 30").edit_ids == [finding]
+        assert page.press("Filter", text="blog timeout").edit_ids == []
+        assert page.press("Filter", category="other").edit_ids == []
+        critical = page.press("Filter", level="critical", category=category)
+        assert critical.edit_ids == [public]
+        assert "matches 1 of 2 edits" in critical.text
+        assert "Shop" not in critical.text
+        assert critical.follow("Show all").edit_ids == [public, finding]
+
+    monkeypatch.setattr("driftwarden.cli.ui.lists._PAGE_SIZE", 1)
+    for path in ("/", "/history"):
+        second = browser.open(f"{path}?text=queue").follow("Next")
+        assert second.edit_ids == [finding]
+        assert second.get_fields("Filter")["text"] == ["queue"]
+        assert second.follow("Previous").edit_ids == [public]
+        for number, expected in (("99", finding), ("0", public), ("x", public)):
+            assert browser.open(f"{path}?page={number}").edit_ids == [expected]
+
+
+def test_accepted_edit_is_on_its_stack_and_in_a_search(finding: str) -> None:
+    browser = Browser()
+    browser.open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
+    overview = browser.open("/")
+    assert overview.edit_ids == []
+    assert overview.press("Filter", text="tuned").edit_ids == [finding]
+    stack = overview.follow("Shop")
+    assert stack.edit_ids == [finding]
+    assert "Accepted" in stack.list_texts("h2")
+
+
+def test_stack_lists_only_its_own_ended_edits(shop: MemoryDeployment, finding: str) -> None:
+    shop.watch("Blog")
+    overview = Browser().open("/")
+    assert "Recently ended" not in overview.follow("Shop").text
+    shop.edit_queue(VisibilityTimeout=30)
+    assert "Recently ended" in overview.follow("Shop").press("Scan now").text
+    assert "Recently ended" not in overview.follow("Blog").text

@@ -1,0 +1,181 @@
+"""The list of requests, the page of a plan, and its decisions."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from driftwarden.gate.client import ApprovalClient, PlanStatus
+from driftwarden.gate.status_text import render_plan_status
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.gate.builders import (
+    make_change,
+    make_decision,
+    make_document,
+    make_drift,
+    make_outcome,
+    make_removal,
+    make_result,
+    make_step,
+    make_verification,
+)
+from tests.support.gate.plans import make_refusal, make_resource
+from tests.support.memory.memory_aws import ACCOUNT, CALLER
+from tests.support.memory.shops import PUBLIC
+from tests.support.memory.tool_estate import build_queue, build_security_group
+from tests.support.ui.browser import Browser, Page
+from tests.support.ui.deployment import MemoryDeployment
+
+APPROVE = "Approve and revert"
+
+
+@pytest.fixture
+def plan(finding: str) -> Page:
+    return Browser().open_edit(finding).press("Request revert", reason="undo")
+
+
+def list_words(text: str) -> str:
+    return " ".join(re.findall(r"\w+", text)).casefold()
+
+
+def assert_shows(page: Page, lines: list[str]) -> None:
+    """Check that the page has the words of each line of `revert show`, in order and not folded away."""
+    for folded in page.document.select("details:not([open]), [hidden]"):
+        folded.decompose()
+    shown = list_words(page.read(".content"))
+    # The page has its own headings, and puts the operation on a line of its own.
+    text = re.sub(r"(?m)^(  for |WHAT WILL).*", "", "\n".join(lines))
+    text = re.sub(r"(?m) \((\w+)\)$", r"\n\1", text)
+    text = re.sub(r"(?m)^  Undoes: ([A-Z]+)", r"\1 Undoes: ", text)
+    assert [line for line in text.splitlines() if list_words(line) not in shown] == []
+
+
+def test_request_is_listed_and_linked_from_its_edit(shop: MemoryDeployment, plan: Page) -> None:
+    assert "This is your own request" in plan.text
+    assert plan.read("nav .badge") == "1 waiting"
+    assert plan.follow("Approvals").follow("Awaiting approval").path == plan.path
+    assert plan.follow("Overview").follow("Revert requested").follow("Review the requested").path == plan.path
+
+
+def test_short_plan_id_is_approved_with_the_complete_one(shop: MemoryDeployment, plan: Page) -> None:
+    plan_id = shop.gate.last_plan["planId"]
+    shop.caller = CALLER.replace("ann", "bob")
+    browser = Browser(plan_id[:12])
+    page = browser.open(browser.start_path)
+    assert "your own request" not in page.text
+    approved = page.press(APPROVE, reason="fine")
+    decision = {"planId": plan_id, "number": 1, "decision": "approve"}
+    assert shop.list_inputs()[-1] == {**decision, "reason": "fine", "decidedBy": shop.caller}
+    assert approved.list_values("meta[http-equiv]", "http-equiv") == ["refresh"]
+
+    late = plan.press("Reject", reason="too risky")
+    assert "already decided" in late.text
+    assert "too risky" in late.text
+    assert late.buttons == late.list_values("meta[http-equiv]", "http-equiv") == []
+
+
+@pytest.mark.parametrize(("button", "state"), [("Reject", "Rejected"), ("Cancel request", "Cancelled")])
+def test_ended_request_writes_nothing(shop: MemoryDeployment, plan: Page, button: str, state: str) -> None:
+    assert "Give a reason" in plan.press(button).text
+    page = plan.press(button, reason="intended")
+    assert page.headline == state
+    assert "who approved" not in page.text
+    shop.finish_run(state.lower())
+    page = page.reload()
+    assert page.read("main .pill") == page.follow("Approvals").read("main .pill") == state
+    assert (page.buttons, page.read("nav .badge")) == ([], "")
+    assert shop.account.get("Shop", "Queue")["VisibilityTimeout"] == 60
+
+
+def test_page_of_a_cancelled_request_cannot_decide_its_repetition(shop: MemoryDeployment, plan: Page) -> None:
+    plan.press("Cancel request", reason="wait")
+    shop.finish_run("cancelled")
+    again = plan.follow("Overview").follow("from 30 to 60").press("Request revert", reason="now")
+    assert again.path == plan.path
+    for button in (APPROVE, "Reject", "Cancel request"):
+        refused = plan.press(button, reason="old tab")
+        assert (refused.status, refused.read("main .pill")) == (409, "Awaiting approval")
+        assert refused.get_fields(button)["reason"] == ["old tab"]
+    assert plan.press(APPROVE, reason="old tab", forged={"number": []}).status == 409
+    assert again.follow("Approvals").follow("Cancelled").headline == "The same plan was requested again"
+    assert again.press(APPROVE, reason="fine").headline == "Your approval was recorded"
+
+
+def test_missing_approvals_are_counted(finding: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("APPROVALS", "2")
+    plan = Browser().open_edit(finding).press("Request revert", reason="undo")
+    assert "It needs 2 approvals." in plan.text
+    plan = plan.press("Approve", reason="fine")
+    assert "It needs 1 more approval." in plan.read(".message")
+    assert "It has 1 of 2 approvals" in plan.text
+    assert APPROVE in plan.buttons
+
+
+def test_request_whose_edit_has_ended_cannot_be_approved(shop: MemoryDeployment, plan: Page) -> None:
+    shop.edit_queue(VisibilityTimeout=30)
+    shop.scan()
+    page = plan.reload()
+    assert (page.read("main .pill"), page.buttons) == ("Expired", [])
+
+
+def test_page_has_all_that_revert_show_prints(empty: MemoryDeployment) -> None:
+    empty.watch(Queue=build_queue("Shop"), Old=build_queue("old"), Group=build_security_group("sg-1"))
+    empty.scan()
+    empty.account.get("Shop", "Group")["SecurityGroupIngress"][0].update(
+        FromPort=22, ToPort=22, CidrIp="0.0.0.0/0"
+    )
+    del empty.account.resources[build_queue("old")[1]]
+    empty.edit_queue(role="ops", VisibilityTimeout=60, Policy=PUBLIC.replace("Allow", "Deny"))
+    ids = [item["id"] for item in empty.scan()[0]["findings"]]
+    invoke_cli_without_capsys("revert", "request", *ids, "--reason", "undo")
+    plan_id = empty.gate.last_plan["planId"]
+
+    printed = invoke_cli_without_capsys("revert", "show", plan_id).out
+    for part in ("WARNING", "REOPENS ACCESS", "NOT REVERTED", "needs 1 approval", "role ops"):
+        assert part in printed
+    page = Browser().open(f"/plans/{plan_id}")
+    assert f"us-east-1 · {ACCOUNT} · cloudformation" in page.text
+    assert_shows(page, printed.splitlines())
+
+
+def test_page_has_the_rare_parts_of_a_plan_and_its_outcome(
+    empty: MemoryDeployment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    dependent = {"path": "Iops", "from": 3000, "reason": "gp2 has none"}
+    document = make_document(
+        make_resource("Orders", preserved=["aws:owner"], leftAlone=["Extra"], kept=["Password"]),
+        make_step("Disk", dependents=[dependent], details=["a detail"], effects=["it is slower"]),
+        make_step("Job", restarts=True, concern="it was stopped", warnings=["it runs again"]),
+        make_step("Text", to="long " * 9, fields=["first: 1 -> 2", "second: 3 -> 4"]),
+        make_resource("Many", changes=[make_change(f"Key{i}", details=[f"note {i}"]) for i in range(25)]),
+        make_removal("Tagged"),
+        make_refusal("Topic", changes=[make_change()], nextStep="byHand"),
+    )
+    outcome = make_outcome(
+        results=[
+            make_result(follow_ups=["deploy the API"]),
+            make_result("failed", logical_id="Job", reason="throttled"),
+        ],
+        verification=make_verification(
+            reason="still 9", still_drifted=[make_drift()], nested_stacks=["Shop~Db"]
+        ),
+        error="out of time",
+    )
+    status = PlanStatus(
+        plan=document, number=1, execution="", status="FAILED", decision=make_decision(), outcome=outcome
+    )
+    monkeypatch.setattr(ApprovalClient, "get_plan_status", lambda *_: status)
+    lines = list(render_plan_status(status))
+    for part in (
+        "aws:owner",
+        "gp2",
+        "RESTARTS",
+        "note 24",
+        "throttled",
+        "the API",
+        "Still drifted",
+        "Shop~Db",
+    ):
+        assert part in "".join(lines)
+    assert_shows(Browser().open(f"/plans/{document.plan_id}"), lines)
