@@ -27,7 +27,7 @@ from driftwarden.pages.status import find_shared_edit, list_cards, list_shared_e
 
 T = TypeVar("T")
 
-_PAGE_SIZE: Final = 100
+_PAGE_SIZE: Final = 50
 
 
 class Pagination(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -34,9 +34,8 @@ _GENERATED_SESSION: Final = re.compile(r"/botocore-session-\d+$")
 
 @dataclass(frozen=True, slots=True)
 class LoadedHistory:
-    """The newest events. `keys` are the log objects that were listed."""
+    """The newest events, and their rows with the latest first."""
 
-    keys: list[str]
     recent: RecentEvents
     rows: list[HistoryRow]
 
@@ -176,12 +175,23 @@ def _load_history(
     reports: ReportBucket, now: datetime, last: LoadedHistory | None, redactor: Redactor
 ) -> LoadedHistory:
     listing = list_recent_objects(reports, now.date())
-    if last and last.keys == listing.keys and not last.recent.errors:
-        return last
     if last:
-        bodies = last.recent.bodies
+        recent = load_recent_events(reports, listing, last.recent.bodies, last.recent)
+        rows = _update_rows(last, recent)
     else:  # The page function's copy saves up to 1,000 requests.
-        bodies = (reports.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})).bodies
-    recent = load_recent_events(reports, listing, bodies)
+        cache = reports.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})
+        recent = load_recent_events(reports, listing, cache.bodies)
+        rows = list_history_rows(recent)
     recent.omitted = list(map(redactor.sanitize_text, recent.omitted))
-    return LoadedHistory(listing.keys, recent, list_history_rows(recent))
+    return LoadedHistory(recent, rows)
+
+
+def _update_rows(last: LoadedHistory, recent: RecentEvents) -> list[HistoryRow]:
+    """Build only the rows of the stacks that have gained or lost a log object."""
+    changed = {item.stack for item in last.recent.events.keys() ^ recent.events.keys()}
+    if not changed:
+        return last.rows
+    events = {item: events for item, events in recent.events.items() if item.stack in changed}
+    rows = list_history_rows(replace(recent, events=events))
+    rows += [row for row in last.rows if row.timeline.events[0].stack_id not in changed]
+    return sorted(rows, key=lambda row: row.timeline.events[-1].occurred_at, reverse=True)

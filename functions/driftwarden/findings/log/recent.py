@@ -112,8 +112,13 @@ def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
     )
 
 
-def load_recent_events(bucket: ReportBucket, listing: LogListing, cached: Mapping[str, str]) -> RecentEvents:
-    """Load up to `MAX_BYTES` of events. Only the objects that are not `cached` are read."""
+def load_recent_events(
+    bucket: ReportBucket, listing: LogListing, cached: Mapping[str, str], earlier: RecentEvents | None = None
+) -> RecentEvents:
+    """Load up to `MAX_BYTES` of events.
+
+    Only the objects that are not `cached` are read, and only those that an `earlier` result lacks are parsed.
+    """
     recent = RecentEvents(
         first_day=listing.first_day,
         has_older=listing.has_older,
@@ -137,7 +142,10 @@ def load_recent_events(bucket: ReportBucket, listing: LogListing, cached: Mappin
             continue
         recent.bodies[item.key] = body
         content = body.encode()
-        recent.events[item] = list(item.parse(content))
+        if earlier and item in earlier.events:
+            recent.events[item] = earlier.events[item]
+        else:
+            recent.events[item] = list(item.parse(content))
         if len(recent.events[item]) < len(content.splitlines()):
             recent.omitted.append(f"{item.key} has lines that are not valid events.")
             recent.incomplete_days.add(item.day)

@@ -163,3 +163,13 @@ def test_stack_lists_only_its_own_ended_edits(shop: MemoryDeployment, finding: s
     shop.edit_queue(VisibilityTimeout=30)
     assert "Recently ended" in overview.follow("Shop").press("Scan now").text
     assert "Recently ended" not in overview.follow("Blog").text
+
+
+def test_history_gains_new_events_in_order_and_loses_old_ones(shop: MemoryDeployment, finding: str) -> None:
+    shop.watch("Blog")
+    second = shop.drift("Blog", VisibilityTimeout=90)
+    history = Browser().open("/history")
+    third = shop.drift(Policy=PUBLIC)
+    assert history.follow("Refresh").edit_ids == [third, second, finding]
+    clock.advance(timedelta(days=32))
+    assert "No events" in history.reload().text
