@@ -26,6 +26,7 @@ from driftwarden.pages.history import HistoryRow, list_history_rows
 from driftwarden.pages.stacks import StackView, list_stack_views
 from driftwarden.reports.storage.keys import EVENT_CACHE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.secrets import Redactor
 
 _MAX_AGE: Final = timedelta(seconds=30)
 _GENERATED_SESSION: Final = re.compile(r"/botocore-session-\d+$")

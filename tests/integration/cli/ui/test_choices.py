@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import shlex
+from datetime import timedelta
 from typing import Any
 
 import pytest
 
+from tests.support import clock
 from tests.support.gate.cloud import find_command
 from tests.support.memory.memory_aws import CALLER, MANAGED
 from tests.support.memory.shops import PUBLIC
@@ -187,11 +189,16 @@ def test_critical_edit_is_ignored_only_by_a_command(shop: MemoryDeployment) -> N
     assert page.press("Request revert", reason="hide", forged={"response": ["ignore"]}).status == 409
 
 
-def test_edit_by_another_role_than_a_rule_expects_cannot_be_ignored(shop: MemoryDeployment) -> None:
-    shop.account.objects["ignore.toml"] = (
-        b'[[ignore]]\nstack = "Shop"\nlogical_id = "Queue"\npath = "VisibilityTimeout"\nby = "tuner"\nreason = "x"\n'
-    )
-    page = Browser().open_edit(shop.drift(role="ops", VisibilityTimeout=60))
+def test_edit_by_another_role_than_a_rule_expects_cannot_be_ignored(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    page = Browser().open_edit(finding).press("Preview rule", reason="tuned").press("Add rule")
+    clock.advance(timedelta(minutes=30))
+    shop.edit_queue(role="guest", VisibilityTimeout=90)
+    clock.advance(timedelta(minutes=30))
+    shop.scan()
+    page = page.reload()
+    assert "Request revert" in page.buttons
     assert "Preview rule" not in page.buttons
     assert "may be an intruder" in read_choice(page, "Ignore")
 

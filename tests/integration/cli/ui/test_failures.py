@@ -30,7 +30,8 @@ def limit_to_approver(operation: str, request: dict[str, Any]) -> Exception | No
     }
     if is_allowed.get(operation, operation in ("GetCallerIdentity", "DescribeExecution", "ListExecutions")):
         return None
-    return deny(operation)
+    error: Exception = deny(operation)
+    return error
 
 
 def test_page_is_loaded_again_with_renewed_credentials(shop: MemoryDeployment, finding: str) -> None:
