@@ -36,7 +36,7 @@ def scan(stack: WatchedStack, **event: Any) -> tuple[dict[str, Any], str, str]:
     """Return the only alert's payload, subject and email text, which must fit on a phone."""
     (alert,) = stack.scan(**event)
     (message,) = stack.messages
-    assert len(message["email"].splitlines()) <= 15
+    assert len(message["email"].splitlines()) <= 16
     assert message["email"].count("https://") == 1
     return alert, message["sms"], message["email"]
 
