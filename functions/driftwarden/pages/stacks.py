@@ -10,7 +10,7 @@ from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.model import SeverityLevel
 from driftwarden.fleet.report.document import GOOD, FleetReport, StackRow
-from driftwarden.fleet.report.edits import StackEdit, list_stack_edits
+from driftwarden.fleet.report.edits import StackEdit, list_stack_edits, sort_edits
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
@@ -87,12 +87,6 @@ def list_stack_views(report: FleetReport, known: Iterable[StackView] = ()) -> li
             view = StackView(row)
         views.append(view)
     return views
-
-
-def sort_edits(edits: Iterable[StackEdit]) -> list[StackEdit]:
-    """Sort by severity and then newest first, so that the edit which has just alerted is not folded away."""
-    newest = sorted(edits, key=lambda edit: edit.found_at, reverse=True)
-    return sorted(newest, key=lambda edit: edit.level.rank)
 
 
 def lay_out_edit(edit: StackEdit, get_url: Callable[[str], str]) -> Row:

@@ -14,11 +14,11 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
-from driftwarden.fleet.report.edits import StackEdit, describe_total
+from driftwarden.fleet.report.edits import StackEdit, describe_total, sort_edits
 from driftwarden.fleet.report.problems import list_problems
 from driftwarden.pages.chart import Chart, build_chart
 from driftwarden.pages.history import list_history_rows
-from driftwarden.pages.stacks import StackView, lay_out_edit, list_stack_views, sort_edits
+from driftwarden.pages.stacks import StackView, lay_out_edit, list_stack_views
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.page_parts import TextList
 from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY

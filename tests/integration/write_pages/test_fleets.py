@@ -76,6 +76,10 @@ def test_page_has_a_stack_that_the_last_report_lacks(fleet: Shops) -> None:
     assert "43117" in write_status_page(fleet.account)
 
 
+def test_rows_name_the_fleet_whose_limits_the_page_applies(fleet: Shops) -> None:
+    assert {row.fleet for row in load_page_report().stacks} == {"all"}
+
+
 def test_alert_about_several_stacks_links_to_the_status_page(fleet: Shops) -> None:
     fleet.edit(*STACKS, Policy=PUBLIC)
     assert [alert["page"] for alert in fleet.run()] == ["s3://reports/pages/status.html"]

@@ -140,6 +140,7 @@ def _load_rows(
     """Return a row for each watched or excluded stack, and for any other stack with a recent result."""
     exclusions = [item for summary in summaries.values() for item in summary.exclusions]
     reported = {row.stack_id: row for summary in summaries.values() for row in summary.stacks}
+    fleets = {row.stack_id: key.split("/")[1] for key, summary in summaries.items() for row in summary.stacks}
     watched = set(reported).union(scope.stacks if scope else ())
     oldest_run = scope.find_oldest_run(summaries) if scope else None
 
@@ -166,17 +167,17 @@ def _load_rows(
         if row.stack_id in excluded and row.updated_at:
             rows.append(mark_excluded(row))
         elif row.stack_id in reported:
-            rows.append(_add_fleet_details(row, reported[row.stack_id]))
+            rows.append(_add_fleet_details(row, reported[row.stack_id], fleets[row.stack_id]))
         else:
             rows.append(row)
     return rows
 
 
-def _add_fleet_details(row: StackRow, reported: StackRow) -> StackRow:
-    """Add what no history has: the owner from discovery, and a missed scan that none has followed."""
+def _add_fleet_details(row: StackRow, reported: StackRow, fleet: str) -> StackRow:
+    """Add what no history has: the fleet, its default owner, and a missed scan that none has followed."""
     if reported.problem and row.updated_at <= reported.updated_at:
         row = mark_not_scanned(row, reported.problem)
-    return add_default_owner(row, reported.owner)
+    return add_default_owner(row, reported.owner).model_copy(update={"fleet": fleet})
 
 
 def find_unused_rules(reports: ReportBucket, status: EstateStatus) -> Iterator[str]:

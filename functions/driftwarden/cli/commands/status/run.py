@@ -32,7 +32,7 @@ from driftwarden.fleet.report.document import (
     FleetReport,
     UnreadableLocation,
 )
-from driftwarden.fleet.report.edits import StackEdit, describe_total, list_edits
+from driftwarden.fleet.report.edits import StackEdit, describe_total, list_stack_edits
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.pages.download import download_pages
 from driftwarden.pages.status import render_status_page
@@ -156,9 +156,9 @@ def _build_row_entry(row: Mapping[str, str]) -> ListingEntry:
 def _select_edits(report: FleetReport, options: StatusOptions) -> list[StackEdit]:
     if options.interactive:  # The findings follow one at a time.
         return []
-    edits = list_edits(report)
+    edits = [edit for stack in report.stacks for edit in list_stack_edits(stack)]
     if options.show_suppressed:
-        edits += list_edits(report, suppressed=True)
+        edits += [edit for stack in report.stacks for edit in list_stack_edits(stack, suppressed=True)]
     return edits
 
 

@@ -20,7 +20,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.fleet.report.document import StackRow
-from driftwarden.fleet.report.edits import StackEdit
+from driftwarden.fleet.report.edits import StackEdit, sort_edits
 from driftwarden.reports.description import PARTLY_UNDONE, Entry, describe_author, explain_once, list_changes
 from driftwarden.reports.text import SEVERITY_STYLES
 
@@ -39,8 +39,7 @@ def format_edits(edits: Sequence[StackEdit], now: str, width: int, *, verbose: b
         verbose: Whether to add the values, and all else that is known about an edit.
     """
     width = width or sys.maxsize
-    ordered = sorted(edits, key=_get_found_at, reverse=True)
-    ordered.sort(key=lambda edit: (bool(edit.findings[0].suppression), edit.findings[0].severity.rank))
+    ordered = sorted(sort_edits(edits), key=lambda edit: bool(edit.findings[0].suppression))
     for own in group_by(ordered, lambda edit: edit.stack.stack_id).values():
         yield from _format_heading(own[0].stack, width)
         for edit, entry in zip(own, explain_once(edit.describe() for edit in own), strict=True):
@@ -48,12 +47,8 @@ def format_edits(edits: Sequence[StackEdit], now: str, width: int, *, verbose: b
             if verbose:
                 yield from _format_details(entry, width)
             else:
-                yield from _format_brief(entry, format_age(_get_found_at(edit), now), width)
+                yield from _format_brief(entry, format_age(edit.found_at, now), width)
         yield StyledLine("")
-
-
-def _get_found_at(edit: StackEdit) -> str:
-    return max(finding.changed_at or finding.first_seen for finding in edit.findings)
 
 
 def _format_heading(stack: StackRow, width: int) -> Iterator[StyledLine]:
