@@ -137,11 +137,11 @@ class StoredEdit:
 
     @cached_property
     def _findings(self) -> dict[str, Finding]:
-        """The reported values by id, the leading one first. The history adds what a report lacks."""
+        """The reported values by id, the leading one first. The history can know an author that they lack."""
         return {
-            item.id: replace(item.finding, status=tracked.status, rule_roles=tracked.assessment.rule_roles)
+            item.id: replace(item.finding, status=item.stored.tracked.status)
             for item in (self.leading, *self.items)
-            if item.finding and (tracked := item.stored.tracked)
+            if item.finding and item.stored.tracked
         }
 
     @cached_property
