@@ -225,10 +225,15 @@ class ApprovalClient:
             return "decided"
         # A missing or altered plan must not hide the other requests. `revert show` reports it.
         with suppress(UnknownPlan, PlanMismatch):
-            plan = store.get_plan(ref, summary.plan_id).plan
+            plan = self.load_plan(summary).plan
             if store.get_ended_findings(plan).is_expired:
                 return RunStatus.EXPIRED.value
         return "open"
+
+    def load_plan(self, request: RequestSummary) -> PlanDocument:
+        """Return the plan of a request. Raises UnknownPlan, PlanMismatch or PublishError."""
+        store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
+        return store.get_plan(StackRef(request.stack, request.region, request.source), request.plan_id)
 
     def get_plan_status(self, id_or_name: str) -> PlanStatus:
         """Load a plan with the status, decision and outcome of its latest run.

@@ -81,7 +81,7 @@ def render_request(plan_status: PlanStatus) -> Iterator[str]:
         yield _format_request(request)
         yield f"Deadline: {format_time(request.expires_at) or 'unknown'}"
         if request.status == "expired" and not plan_status.outcome:
-            yield "Expired: all of its findings have ended, so it cannot be approved."
+            yield "Expired: all of its findings have ended or are hidden, so it cannot be approved."
 
 
 def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:

@@ -30,6 +30,7 @@ from driftwarden.gate.status_text import (
 )
 from driftwarden.pages.values import ValueChange, lay_out_values
 from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.description import Entry
 
 
@@ -84,10 +85,23 @@ class PlanView:
     refusals: list[str]
     outcome: list[str]
     remaining: list[str]
+    marks: list[str]
 
-    @property
-    def marks(self) -> list[str]:
-        return sorted({mark for _, writes in self.edits for write in writes for mark in write.marks})
+
+class PlanSummary(NamedTuple):
+    """The edits that a plan undoes, the worst first, and the marks of its writes."""
+
+    edits: list[Entry]
+    marks: list[str]
+
+
+def summarize_plan(content: PlanContent) -> PlanSummary:
+    """Return what a list of requests says about a plan."""
+    return PlanSummary(list_plan_edits(content, {}), _list_marks(content))
+
+
+def _list_marks(content: PlanContent) -> list[str]:
+    return sorted({item.mark for _, item in content.list_items() if item.mark})
 
 
 def describe_state(status: str) -> State:
@@ -131,6 +145,7 @@ def lay_out_plan(status: PlanStatus) -> PlanView:
         refusals=list(render_refusals({**entries, "omitted": {}})),
         outcome=outcome,
         remaining=remaining,
+        marks=_list_marks(content),
     )
 
 

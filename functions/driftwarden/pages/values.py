@@ -23,6 +23,7 @@ class ValueChange(NamedTuple):
     cells: Sequence[str] = ()
     lines: Sequence[str] = ()
     diff: Sequence[str] = ()
+    has_both_values: bool = False
 
 
 def list_value_changes(entry: Entry) -> list[ValueChange]:
@@ -50,7 +51,7 @@ def lay_out_values(path: str, lines: Sequence[str], before: Any, after: Any, ali
     is_structured = isinstance(before, dict | list) or isinstance(after, dict | list)
     if not diff and (is_structured or is_long(before, after)):
         diff = format_diff(before, after)
-    return ValueChange(path, lines=lines, diff=diff)
+    return ValueChange(path, lines=lines, diff=diff, has_both_values=ABSENT not in (before, after))
 
 
 def _format_cell(value: Any) -> str:

@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
-from driftwarden.cli.lookup.findings import load_stored_stack, select_findings
+from driftwarden.cli.lookup.findings import StoredFinding, load_stored_stack, select_findings
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.responses.review import NotAcceptableError, review_finding
 from driftwarden.cli.session import CommandSession
@@ -21,6 +21,7 @@ from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.findings.model.finding import FindingState
+from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.pages.stacks import StackView
 from driftwarden.reports.description import Entry, FindingDetails, find_edit
 from driftwarden.reports.next_steps import NextStep
@@ -29,6 +30,7 @@ from driftwarden.reports.stack_commands import Offer, StackCommands
 from driftwarden.reports.storage.s3 import ReportBucket
 
 _CONTAINMENT: Final = "It may have been changed to contain an incident. Ask its author before you undo it."
+_MASKED: Final = "Its live value is masked, and may be a secret that is in use. Ask its author first."
 _SEPARATE: Final = "It may be from a separate edit. Check that it should be undone too."
 
 
@@ -131,7 +133,7 @@ class StoredEdit:
         if finding.path and not finding.severity.is_leaked_key:
             choices["accept"] = self._offer_accept(finding)
             choices["ignore"] = self._offer_ignore(finding)
-        if self._commands.can_keep(finding):
+        if self._commands.can_keep(finding) and not finding.is_masked:
             choices["keep"] = self._offer_keep()
         return choices
 
@@ -181,6 +183,8 @@ class StoredEdit:
             option = self._build_option(finding, self._offer.reverted, _SEPARATE)
             if advice := commands.find_revert_advice(finding):
                 steps.append(NextStep(f"{option.path} stays. {advice}"))
+            elif finding.is_masked:
+                options.append(option._replace(warning=_MASKED))
             elif may_be_containment(finding):
                 options.append(option._replace(warning=_CONTAINMENT))
             else:
@@ -210,7 +214,7 @@ class StoredEdit:
             return Choice(steps=[NextStep(text)])
         command = commands.format_suppress_command("ignore", leading)
         if self.entry.level is SeverityLevel.CRITICAL:
-            text = "A critical edit should not be hidden by a click. If a lasting rule is right, run"
+            text = "A lasting rule is seldom right for a critical edit. To add one anyway, run"
             return Choice(steps=[NextStep(text, command)])
         if steps := self._explain_other_account(command):
             return Choice(steps=steps)
@@ -260,10 +264,19 @@ def load_edit(
     ids = [finding_id]
     if listed := stack.edits_by_id.get(finding_id):
         ids = [row.id for row in listed.findings]
-    selected = select_findings(bucket, stored, ids).values()
+    selected = map(_drop_outdated_report, select_findings(bucket, stored, ids).values())
     items = {item.id: item for item in map(SelectedFinding.from_history, selected)}
     entry = find_edit(finding_id, map(_describe_state, items.values()))
     return StoredEdit(session, stack, entry, [items[item.id] for item in entry.findings], items[finding_id])
+
+
+def _drop_outdated_report(stored: StoredFinding) -> StoredFinding:
+    """Until a scan has stored its report, the latest one can have another value than the history."""
+    tracked = stored.tracked
+    finding = stored.finding
+    if tracked and tracked.is_open and finding and not has_redacted_value(tracked.live_hash, finding):
+        return replace(stored, report=None)
+    return stored
 
 
 def identify_values(items: Iterable[SelectedFinding]) -> set[tuple[str, ...]]:

@@ -3,27 +3,39 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from flask import request
 from werkzeug import Response
 
+from driftwarden.aws.error_codes import is_denied
+from driftwarden.cli.lookup.findings import load_stored_stack, select_findings
+from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.responses.accept import propose_acceptance, propose_acceptance_withdrawal
 from driftwarden.cli.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
 from driftwarden.cli.responses.proposal import Proposal, ProposalResult
+from driftwarden.cli.responses.scan import scan_stack
 from driftwarden.cli.session import CommandSession
 from driftwarden.cli.ui.choices import Choice, StoredEdit, identify_values, load_edit
 from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
 from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
 from driftwarden.cli.ui.tokens import TokenStore
+from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
+from driftwarden.core.model import SeverityLevel
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.pages.values import list_value_changes
 from driftwarden.reports.description import describe_baseline, to_sentence
 
 _CHANGED: Final = (
     "The edit has changed since its page was loaded, so nothing was done. This is its present state."
+)
+_NOT_CHECKED: Final = (
+    "No scan could confirm that the values are still those that you saw. Check the plan below, and cancel "
+    "the request if they differ."
 )
 
 
@@ -34,10 +46,17 @@ class _Wording(NamedTuple):
     button: str
     result: str
     hides: bool
+    notes: Sequence[str] = ()
 
 
 _WORDINGS: Final = {
-    "accept": _Wording("Accept these values?", "Accept", "Accepted", hides=True),
+    "accept": _Wording(
+        "Accept these values?",
+        "Accept",
+        "Accepted",
+        hides=True,
+        notes=["No template was changed, so a deploy can overwrite the value."],
+    ),
     "ignore": _Wording("Add this ignore rule?", "Add rule", "Rule added", hides=True),
     "withdraw-acceptance": _Wording("Withdraw the acceptance?", "Withdraw", "Withdrawn", hides=False),
     "withdraw-rule": _Wording("Remove this ignore rule?", "Remove rule", "Rule removed", hides=False),
@@ -80,8 +99,11 @@ class EditPage:
         )
 
     def request_revert(self, finding_id: str) -> Response:
-        ids = _select_ids(self._load_as_shown(finding_id), "revert")
-        response = self._workspace.open_gate().request({"findings": ids}, require_reason())
+        edit = self._load_as_shown(finding_id)
+        ids = _select_ids(edit, "revert")
+        reason = require_reason()
+        is_current = self._check_live_values(edit, ids)
+        response = self._workspace.open_gate().request({"findings": ids}, reason)
         skipped = list(map(self._workspace.redactor.sanitize_text, response.get("skipped", ())))
         if response["outcome"] == "nothingToRevert":
             lines = ["AWS has the expected values. Scan the stack to update this page.", *skipped]
@@ -90,7 +112,34 @@ class EditPage:
         message = Message("good", "Revert requested", ["Nothing is written until it is approved.", *skipped])
         if response["outcome"] == "alreadyOpen":
             message = Message("warning", "The same plan is already awaiting approval", skipped)
+        if not is_current:
+            message = Message("warning", message.title, [_NOT_CHECKED, *message.lines])
         return self._site.redirect(f"/plans/{response['planId']}", message)
+
+    def _check_live_values(self, shown: StoredEdit, ids: Sequence[str]) -> bool:
+        """Scan the stack, and return whether that confirmed the values. Raises OutdatedPageError.
+
+        The planner undoes whatever is live under an id. Since the last scan, a responder may have replaced
+        the shown value with one that contains the incident.
+        """
+        session, _ = self._workspace.open_session()
+        try:
+            problem = scan_stack(session, shown.leading.stack)
+        except DriftwardenError as error:
+            if not is_denied(error):
+                raise
+            return False  # The requester policy allows no scan.
+
+        bucket = self._workspace.open_reports()
+        stored = select_findings(
+            bucket, load_stored_stack(session, bucket, shown.leading.stack), ids
+        ).values()
+        still_open = [item for item in stored if item.tracked and item.tracked.is_open]
+        expected = identify_values(item for item in shown.items if item.id in ids)
+        if identify_values(map(SelectedFinding.from_history, still_open)) != expected:
+            raise OutdatedPageError(_CHANGED)
+        is_unchecked = any(item.tracked and item.tracked.state is FindingState.UNKNOWN for item in stored)
+        return not (problem or is_unchecked)
 
     def respond(self, finding_id: str) -> Response:
         """Handle each step of a response that has a preview. The preview repeats the form's fields."""
@@ -112,6 +161,9 @@ class EditPage:
             return self.show(finding_id, Message("warning", "The rule file already has this rule", lines))
 
         preview = _Preview(proposal, out, _WORDINGS[response])
+        warnings = list(map(to_sentence, (*out.warnings, *proposal.warnings)))
+        if preview.wording.hides:
+            warnings += _iter_cautions(edit, proposal)
         token = ""
         command = ""
         # No button acts on several stacks. A rule can name a pattern, and a name can be in many accounts.
@@ -127,7 +179,7 @@ class EditPage:
             edit=edit,
             proposal=proposal,
             wording=preview.wording,
-            warnings=list(map(to_sentence, (*out.warnings, *proposal.warnings))),
+            warnings=warnings,
             list_value_changes=list_value_changes,
             token=token,
             rule_command=command,
@@ -193,6 +245,14 @@ def _propose(session: CommandSession, edit: StoredEdit, response: str) -> Propos
     return propose_rules(session, ids, rule)
 
 
+def _iter_cautions(edit: StoredEdit, proposal: Proposal) -> Iterator[str]:
+    """Yield what a person should know before hiding an edit."""
+    if any(item.level is SeverityLevel.CRITICAL for item in proposal.findings):
+        yield "This value is critical. It stays live, and no longer counts as an open edit."
+    if edit.plan_ids:
+        yield "A revert of this edit is awaiting approval. It can no longer undo a value that you hide."
+
+
 def _list_ignore_arguments(edit: StoredEdit, proposal: Proposal, response: str) -> list[str]:
     arguments = [item.id for item in proposal.findings]
     if response == "withdraw-rule":
@@ -211,4 +271,4 @@ def _describe_result(preview: _Preview, result: ProposalResult) -> Message:
         return Message("warning", "The edit is still open", [reason, *warnings])
     if not result.is_rescanned:
         return Message("warning", f"{wording.result}. This page shows it after the next scan", warnings)
-    return Message("good", wording.result, warnings)
+    return Message("good", wording.result, [*wording.notes, *warnings])

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 
 from flask import request
 from werkzeug import Response
 
 from driftwarden.cli.ui.failures import OutdatedPageError
 from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
-from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import ConfigurationError, DriftwardenError
 from driftwarden.core.finding_ids import split_at_ids
 from driftwarden.core.formatting.names import format_count
+from driftwarden.gate.client import ApprovalClient, RequestSummary
 from driftwarden.gate.messages.approval_text import format_scope
-from driftwarden.pages.plan import describe_state, lay_out_plan
+from driftwarden.pages.plan import PlanSummary, describe_state, lay_out_plan, summarize_plan
 
 
 class PlanPages:
@@ -36,7 +39,7 @@ class PlanPages:
             "approvals",
             now,
             unavailable="",
-            requests=requests,
+            requests=list(zip(requests, map_concurrently(partial(_summarize, gate), requests), strict=True)),
             describe_state=describe_state,
             format_scope=format_scope,
         )
@@ -78,6 +81,13 @@ class PlanPages:
         return self._site.redirect(
             f"/plans/{plan_id}", Message("good", "Cancelled", ["Nothing was changed."])
         )
+
+
+def _summarize(gate: ApprovalClient, item: RequestSummary) -> PlanSummary | None:
+    try:
+        return summarize_plan(gate.load_plan(item).plan)
+    except DriftwardenError:
+        return None  # One plan must not hide the other requests. Its own page has the error.
 
 
 def _get_shown_run() -> tuple[str, int]:

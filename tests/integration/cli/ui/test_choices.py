@@ -156,7 +156,7 @@ def test_ended_edit_offers_no_response(shop: MemoryDeployment, finding: str) -> 
     shop.edit_queue(VisibilityTimeout=30)
     refused = page.press("Request revert", reason="undo")
     assert (refused.status, shop.gate.last_plan) == (409, {})
-    assert finding in refused.read(".message")
+    assert refused.headline == "Review it again"
     shop.scan()
     ended = page.press("Request revert", reason="undo")
     assert ended.headline == "Review it again"
@@ -268,3 +268,9 @@ def test_resource_in_no_stack_can_be_accepted_but_not_reverted(empty: MemoryDepl
     assert not read_choice(page, "Keep")
     assert page.press("Scan the stack").headline == "The scan has finished"
     assert page.press("Preview acceptance", reason="ours").press("Accept").headline == "Accepted"
+
+
+def test_masked_value_has_a_warning_of_its_own_and_no_keep(shop: MemoryDeployment) -> None:
+    page = Browser().open_edit(shop.drift(KmsMasterKeyId="postgres://app:Xk29vLq8Zp4w@db/shop"))
+    assert "Its live value is masked" in read_choice(page, "Revert")
+    assert "driftwarden keep" not in page.text

@@ -49,7 +49,7 @@ def test_form_is_not_sent_again_by_itself(shop: MemoryDeployment, finding: str) 
     expire_once(shop, "DescribeExecution")
     failed = page.press("Request revert", reason="undo")
     assert failed.headline == SIGN_IN
-    assert shop.list_writes() == ["StartExecution"]
+    assert shop.list_writes() == ["Invoke", "StartExecution"]
     assert "Review the requested revert" in failed.text
 
 

@@ -179,3 +179,15 @@ def test_page_has_the_rare_parts_of_a_plan_and_its_outcome(
     ):
         assert part in "".join(lines)
     assert_shows(Browser().open(f"/plans/{document.plan_id}"), lines)
+
+
+def test_list_of_requests_has_the_edit_and_the_mark_of_each_plan(shop: MemoryDeployment) -> None:
+    statement = '{"Effect": "Deny", "Principal": "*", "Action": "sqs:*", "Resource": "*"}'
+    finding = shop.drift(Policy=f'{{"Statement": [{statement}]}}')
+    browser = Browser()
+    browser.open_edit(finding).press("Request revert", reason="tidy up")
+    assert "Undoes: the policy denies everyone all access REOPENS ACCESS" in browser.open("/approvals").text
+
+    (key,) = (key for key in shop.account.objects if key.startswith("plans/"))
+    del shop.account.objects[key]
+    assert "Its plan could not be read" in browser.open("/approvals").text
