@@ -54,7 +54,7 @@ _STATES: Final[dict[str, State]] = {
 }
 
 
-class Write(NamedTuple):
+class WriteView(NamedTuple):
     """One planned write. `marks` has the reason for each mark, such as `REOPENS ACCESS`."""
 
     change: ValueChange
@@ -80,7 +80,7 @@ class PlanView:
     approvals: str
     steps: list[list[str]]
     warnings: list[str]
-    edits: list[tuple[Entry, list[Write]]]
+    edits: list[tuple[Entry, list[WriteView]]]
     unchanged: list[str]
     refusals: list[str]
     outcome: list[str]
@@ -149,7 +149,7 @@ def lay_out_plan(status: PlanStatus) -> PlanView:
     )
 
 
-def _lay_out_write(item: PlanItem, fields: dict[str, Any]) -> Write:
+def _lay_out_write(item: PlanItem, fields: dict[str, Any]) -> WriteView:
     sides = item.model_dump(include={"from_", "to"}, by_alias=True, exclude_unset=True)
     # An email cuts long lines, and counts those that it has no room for.
     lines = item.fields or [line.strip() for line in render_write(fields)]
@@ -158,4 +158,4 @@ def _lay_out_write(item: PlanItem, fields: dict[str, Any]) -> Write:
     notes = list(render_write_notes(fields))
     if "how" in fields:
         notes.insert(0, f"How: {fields['how']}")
-    return Write(change, marks, notes)
+    return WriteView(change, marks, notes)

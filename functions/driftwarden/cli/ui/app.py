@@ -13,7 +13,7 @@ from werkzeug import Response
 
 from driftwarden.cli.ui.edits import EditPage
 from driftwarden.cli.ui.failures import describe_failure, find_credential_problem
-from driftwarden.cli.ui.frame import Message, Site, get_field
+from driftwarden.cli.ui.frame import PageMessage, Site, get_field
 from driftwarden.cli.ui.lists import ListPages
 from driftwarden.cli.ui.plans import PlanPages
 from driftwarden.cli.ui.workspace import Workspace
@@ -75,7 +75,7 @@ class _Route:
             if handler is not self.page:
                 workspace.invalidate()
 
-    def _show_failure(self, message: Message, variables: Mapping[str, str]) -> Response:
+    def _show_failure(self, message: PageMessage, variables: Mapping[str, str]) -> Response:
         if request.method == "POST":
             with suppress(Exception):  # The page below has the first error, and keeps the form too.
                 return self._call(self.page, {**variables, "message": message})

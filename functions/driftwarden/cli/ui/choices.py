@@ -43,7 +43,7 @@ class Option(NamedTuple):
     warning: str = ""
 
 
-class Choice(NamedTuple):
+class ResponseChoice(NamedTuple):
     """One way to respond. Without `options`, it has no button, and `steps` say why and what to do."""
 
     options: Sequence[Option] = ()
@@ -124,7 +124,7 @@ class StoredEdit:
         return tracked.status.tool_role
 
     @cached_property
-    def choices(self) -> dict[str, Choice]:
+    def choices(self) -> dict[str, ResponseChoice]:
         """The responses to an open edit, by name. Empty if no stored report has its values."""
         finding = self._findings.get(self.leading.id)
         if finding is None or not self.is_open:
@@ -165,17 +165,21 @@ class StoredEdit:
         alerted = [item for item in self.entry.findings if item.seen_at == self.leading.details.seen_at]
         return select_offer(self._commands, Entry(alerted), report.findings, self.leading.id)
 
-    def _offer_revert(self, leading: Finding) -> Choice:
+    def _offer_revert(self, leading: Finding) -> ResponseChoice:
         commands = self._commands
         if advice := commands.find_revert_advice(leading):
             if not leading.path:  # The steps say how to recover a deleted resource.
-                return Choice(steps=list(commands.iter_remediation_steps([leading])))
-            return Choice(steps=[NextStep(advice)])
+                return ResponseChoice(steps=list(commands.iter_remediation_steps([leading])))
+            return ResponseChoice(steps=[NextStep(advice)])
         if self.stack.row.is_excluded:
-            return Choice(steps=[NextStep("To revert it, remove the stack's exclusion from the rule file")])
+            return ResponseChoice(
+                steps=[NextStep("To revert it, remove the stack's exclusion from the rule file")]
+            )
         if not commands.gate:
             text = "The deployment does not revert this stack. To revert it with your own permissions"
-            return Choice(steps=[NextStep(text, commands.format_revert(leading, *self._offer.reverted[1:]))])
+            return ResponseChoice(
+                steps=[NextStep(text, commands.format_revert(leading, *self._offer.reverted[1:]))]
+            )
 
         options = []
         steps = []
@@ -189,45 +193,47 @@ class StoredEdit:
                 options.append(option._replace(warning=_CONTAINMENT))
             else:
                 options.append(option)
-        return Choice(options, steps)
+        return ResponseChoice(options, steps)
 
-    def _offer_accept(self, leading: Finding) -> Choice:
+    def _offer_accept(self, leading: Finding) -> ResponseChoice:
         if status := self._commands.failed_status:
             text = (
                 f"The stack is {status}, so a failed deploy may have set this value. Repair the stack first"
             )
-            return Choice(steps=[NextStep(text)])
+            return ResponseChoice(steps=[NextStep(text)])
         try:
             review_finding(self.session, replace(self.leading, is_named=True))
         except NotAcceptableError as error:
-            return Choice(steps=[NextStep(f"It cannot be accepted: {error}")])
+            return ResponseChoice(steps=[NextStep(f"It cannot be accepted: {error}")])
         command = self._commands.format_suppress_command("accept", leading, others=self._offer.accepted[1:])
         if steps := self._explain_other_account(command):
-            return Choice(steps=steps)
+            return ResponseChoice(steps=steps)
         findings = filter(self._commands.can_accept, self._findings.values())
-        return Choice([self._build_option(finding, self._offer.accepted) for finding in findings])
+        return ResponseChoice([self._build_option(finding, self._offer.accepted) for finding in findings])
 
-    def _offer_ignore(self, leading: Finding) -> Choice:
+    def _offer_ignore(self, leading: Finding) -> ResponseChoice:
         commands = self._commands
         if not commands.can_ignore(leading):
             text = "A rule expects only another role to change this, so its author may be an intruder"
-            return Choice(steps=[NextStep(text)])
+            return ResponseChoice(steps=[NextStep(text)])
         command = commands.format_suppress_command("ignore", leading)
         if self.entry.level is SeverityLevel.CRITICAL:
             text = "A lasting rule is seldom right for a critical edit. To add one anyway, run"
-            return Choice(steps=[NextStep(text, command)])
+            return ResponseChoice(steps=[NextStep(text, command)])
         if steps := self._explain_other_account(command):
-            return Choice(steps=steps)
+            return ResponseChoice(steps=steps)
         findings = filter(commands.can_ignore, self._findings.values())
-        return Choice([self._build_option(finding, [leading.id]) for finding in findings])
+        return ResponseChoice([self._build_option(finding, [leading.id]) for finding in findings])
 
-    def _offer_keep(self) -> Choice:
+    def _offer_keep(self) -> ResponseChoice:
         first, *others = filter(self._commands.can_keep, self._findings.values())
         arguments = [
             word for item in others if item.id in self._offer.accepted for word in ("--only", item.id)
         ]
         is_from_app = bool(self.entry.resource.construct_path)
-        return Choice(steps=[self._commands.build_keep_step(first, *arguments, is_from_app=is_from_app)])
+        return ResponseChoice(
+            steps=[self._commands.build_keep_step(first, *arguments, is_from_app=is_from_app)]
+        )
 
     def _explain_other_account(self, command: str) -> list[NextStep]:
         """The acceptances and rules of a cdkd stack are in the state bucket of its own account."""

@@ -19,9 +19,9 @@ from driftwarden.cli.responses.ignore import RuleRequest, propose_rule_withdrawa
 from driftwarden.cli.responses.proposal import Proposal, ProposalResult
 from driftwarden.cli.responses.scan import scan_stack
 from driftwarden.cli.session import CommandSession
-from driftwarden.cli.ui.choices import Choice, StoredEdit, identify_values, load_edit
+from driftwarden.cli.ui.choices import ResponseChoice, StoredEdit, identify_values, load_edit
 from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
-from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
+from driftwarden.cli.ui.frame import PageMessage, Site, get_field, require_reason
 from driftwarden.cli.ui.tokens import TokenStore
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
@@ -79,7 +79,7 @@ class EditPage:
         self._workspace = site.workspace
         self._previews = TokenStore[_Preview]()
 
-    def show(self, finding_id: str, message: Message | None = None) -> Response:
+    def show(self, finding_id: str, message: PageMessage | None = None) -> Response:
         edit = self._load(finding_id)
         status = self._workspace.load()
         ids = {item.id for item in edit.items}
@@ -107,13 +107,17 @@ class EditPage:
         skipped = list(map(self._workspace.redactor.sanitize_text, response.get("skipped", ())))
         if response["outcome"] == "nothingToRevert":
             lines = ["AWS has the expected values. Scan the stack to update this page.", *skipped]
-            return self._site.redirect(f"/edits/{finding_id}", Message("warning", "Nothing to revert", lines))
+            return self._site.redirect(
+                f"/edits/{finding_id}", PageMessage("warning", "Nothing to revert", lines)
+            )
 
-        message = Message("good", "Revert requested", ["Nothing is written until it is approved.", *skipped])
+        message = PageMessage(
+            "good", "Revert requested", ["Nothing is written until it is approved.", *skipped]
+        )
         if response["outcome"] == "alreadyOpen":
-            message = Message("warning", "The same plan is already awaiting approval", skipped)
+            message = PageMessage("warning", "The same plan is already awaiting approval", skipped)
         if not is_current:
-            message = Message("warning", message.title, [_NOT_CHECKED, *message.lines])
+            message = PageMessage("warning", message.title, [_NOT_CHECKED, *message.lines])
         return self._site.redirect(f"/plans/{response['planId']}", message)
 
     def _check_live_values(self, shown: StoredEdit, ids: Sequence[str]) -> bool:
@@ -158,7 +162,7 @@ class EditPage:
             raise OutdatedPageError(_CHANGED)
         if not proposal.question:
             lines = [*proposal.warnings, "Scan the stack to update this page."]
-            return self.show(finding_id, Message("warning", "The rule file already has this rule", lines))
+            return self.show(finding_id, PageMessage("warning", "The rule file already has this rule", lines))
 
         preview = _Preview(proposal, out, _WORDINGS[response])
         warnings = list(map(to_sentence, (*out.warnings, *proposal.warnings)))
@@ -221,7 +225,7 @@ class EditPage:
 
 
 def _select_ids(edit: StoredEdit, response: str) -> list[str]:
-    ids = edit.choices.get(response, Choice()).select_ids(request.form.getlist("also"))
+    ids = edit.choices.get(response, ResponseChoice()).select_ids(request.form.getlist("also"))
     if not ids:
         raise OutdatedPageError(_CHANGED)
     return ids
@@ -263,12 +267,12 @@ def _list_ignore_arguments(edit: StoredEdit, proposal: Proposal, response: str) 
     return [*arguments, "--max-severity", edit.entry.level]
 
 
-def _describe_result(preview: _Preview, result: ProposalResult) -> Message:
+def _describe_result(preview: _Preview, result: ProposalResult) -> PageMessage:
     wording = preview.wording
     warnings = list(map(to_sentence, preview.out.warnings))
     if wording.hides and result.still_open:
         reason = "What you confirmed was stored, but it does not cover the value that a new scan found."
-        return Message("warning", "The edit is still open", [reason, *warnings])
+        return PageMessage("warning", "The edit is still open", [reason, *warnings])
     if not result.is_rescanned:
-        return Message("warning", f"{wording.result}. This page shows it after the next scan", warnings)
-    return Message("good", wording.result, [*wording.notes, *warnings])
+        return PageMessage("warning", f"{wording.result}. This page shows it after the next scan", warnings)
+    return PageMessage("good", wording.result, [*wording.notes, *warnings])

@@ -7,7 +7,7 @@ from http import HTTPStatus
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.cli.invocation import describe_error
 from driftwarden.cli.policies import advise_on_denial
-from driftwarden.cli.ui.frame import Message
+from driftwarden.cli.ui.frame import PageMessage
 from driftwarden.core.errors import CredentialsError, DriftwardenError, UnknownPlan, UsageError, iter_causes
 from driftwarden.secrets import Redactor
 
@@ -30,7 +30,7 @@ def find_credential_problem(error: Exception) -> str:
     return ""
 
 
-def describe_failure(error: Exception, command: str, redactor: Redactor) -> tuple[Message, HTTPStatus]:
+def describe_failure(error: Exception, command: str, redactor: Redactor) -> tuple[PageMessage, HTTPStatus]:
     """Return what happened and what to do. `command` is the one that needs the same permissions."""
     lines = list(describe_error(error))
     title = "That did not work"
@@ -53,4 +53,4 @@ def describe_failure(error: Exception, command: str, redactor: Redactor) -> tupl
         title = "Review it again"
     elif not isinstance(error, DriftwardenError):
         status = HTTPStatus.INTERNAL_SERVER_ERROR
-    return Message("critical", title, [redactor.sanitize_text(line) for line in lines if line]), status
+    return PageMessage("critical", title, [redactor.sanitize_text(line) for line in lines if line]), status

@@ -20,7 +20,7 @@ from driftwarden.pages.stacks import StackView, lay_out_edit
 from driftwarden.reports.html_page import render_page
 
 
-class Message(NamedTuple):
+class PageMessage(NamedTuple):
     """The redacted result of an action. `critical` means that it failed."""
 
     tone: Literal["good", "warning", "critical"]
@@ -28,7 +28,7 @@ class Message(NamedTuple):
     lines: Sequence[str] = ()
 
 
-class Search(NamedTuple):
+class RowFilter(NamedTuple):
     """The fields of the filter form. `category` is a region, or the state of an edit."""
 
     text: str
@@ -49,9 +49,9 @@ class Search(NamedTuple):
         return all(word in content for word in self.text.casefold().split())
 
 
-def get_search() -> Search:
+def get_search() -> RowFilter:
     """Return the search of the current request."""
-    return Search(*(request.args.get(name, "").strip() for name in Search._fields))
+    return RowFilter(*(request.args.get(name, "").strip() for name in RowFilter._fields))
 
 
 def get_field(name: str) -> str:
@@ -80,8 +80,8 @@ class Frame:
     workspace: Workspace
     section: str
     loaded_at: datetime | None
-    message: Message | None
-    search: Search = field(default_factory=get_search)
+    message: PageMessage | None
+    search: RowFilter = field(default_factory=get_search)
 
     @property
     def stacks(self) -> list[StackView]:
@@ -133,14 +133,14 @@ class Site:
     def __init__(self, workspace: Workspace, root: str) -> None:
         self.workspace = workspace
         self._root = root
-        self._messages = TokenStore[Message]()
+        self._messages = TokenStore[PageMessage]()
 
     def render(
         self,
         template: str,
         section: str,
         loaded_at: datetime | None,
-        message: Message | None = None,
+        message: PageMessage | None = None,
         /,
         **values: Any,
     ) -> Response:
@@ -165,6 +165,6 @@ class Site:
         )
         return Response(page, mimetype="text/html")
 
-    def redirect(self, path: str, message: Message) -> Response:
+    def redirect(self, path: str, message: PageMessage) -> Response:
         """Show a message on another page, so that a reload repeats no action. No link can set its text."""
         return redirect(f"{self._root}{quote(path)}?message={self._messages.add(message)}", 303)

@@ -14,7 +14,7 @@ from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.policies import advise_on_denial
 from driftwarden.cli.responses.scan import scan_stack
 from driftwarden.cli.ui.failures import UnknownTargetError
-from driftwarden.cli.ui.frame import Message, Search, Site, get_search
+from driftwarden.cli.ui.frame import PageMessage, RowFilter, Site, get_search
 from driftwarden.cli.ui.workspace import LoadedStatus
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.names import format_count
@@ -52,7 +52,7 @@ class ListPages:
                 raise
             # The approver policy cannot list the findings.
             advice = advise_on_denial("status", error)
-            message = Message("warning", "Your credentials cannot read the overview", [advice])
+            message = PageMessage("warning", "Your credentials cannot read the overview", [advice])
             return self._site.redirect("/approvals", message)
 
         search = get_search()
@@ -91,7 +91,7 @@ class ListPages:
             "ui/shared.html.j2", "overview", status.loaded_at, group=group, edits=edits, pagination=pagination
         )
 
-    def show_stack(self, key: str, message: Message | None = None) -> Response:
+    def show_stack(self, key: str, message: PageMessage | None = None) -> Response:
         status = self._workspace.load()
         stack = _find_stack(status, key)
         ended = [
@@ -106,14 +106,16 @@ class ListPages:
         problem = scan_stack(session, _find_stack(self._workspace.load(), key).row.stack_id)
         if problem:
             return self._site.redirect(
-                f"/stacks/{key}", Message("warning", "The scan has no result", [problem])
+                f"/stacks/{key}", PageMessage("warning", "The scan has no result", [problem])
             )
 
         self._workspace.invalidate()
         for stack in self._workspace.load().stacks.values():
             if stack.key == key:
                 return self._site.redirect(f"/stacks/{key}", _describe_scan(stack))
-        return self._site.redirect("/", Message("warning", "After the scan, the stack is no longer listed"))
+        return self._site.redirect(
+            "/", PageMessage("warning", "After the scan, the stack is no longer listed")
+        )
 
     def show_history(self) -> Response:
         status = self._workspace.load()
@@ -145,10 +147,10 @@ def _find_stack(status: LoadedStatus, key: str) -> StackView:
     raise UnknownTargetError("The deployment watches no such stack. The overview lists those that it does.")
 
 
-def _describe_scan(stack: StackView) -> Message:
+def _describe_scan(stack: StackView) -> PageMessage:
     if stack.scan_problem:
-        return Message("warning", "The scan could not compare everything")
-    return Message(
+        return PageMessage("warning", "The scan could not compare everything")
+    return PageMessage(
         "good", "The scan has finished", [f"The stack has {format_count(len(stack.levels), 'open edit')}."]
     )
 
@@ -159,7 +161,7 @@ def _paginate(items: Sequence[T]) -> tuple[Sequence[T], Pagination]:
     return items[(number - 1) * _PAGE_SIZE : number * _PAGE_SIZE], Pagination(number, last)
 
 
-def _select_edits(stack: StackView, search: Search) -> list[StackEdit]:
+def _select_edits(stack: StackView, search: RowFilter) -> list[StackEdit]:
     """Only a search also lists the accepted and ignored edits."""
     if not search.is_active:
         return stack.edits
@@ -170,7 +172,7 @@ def _select_edits(stack: StackView, search: Search) -> list[StackEdit]:
     ]
 
 
-def _matches_stack(stack: StackView, search: Search) -> bool:
+def _matches_stack(stack: StackView, search: RowFilter) -> bool:
     return search.matches(stack.rating, stack.row.region, partial(_list_stack_texts, stack.row))
 
 

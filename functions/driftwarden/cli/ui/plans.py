@@ -9,7 +9,7 @@ from flask import request
 from werkzeug import Response
 
 from driftwarden.cli.ui.failures import OutdatedPageError
-from driftwarden.cli.ui.frame import Message, Site, get_field, require_reason
+from driftwarden.cli.ui.frame import PageMessage, Site, get_field, require_reason
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, DriftwardenError
 from driftwarden.core.finding_ids import split_at_ids
@@ -44,7 +44,7 @@ class PlanPages:
             format_scope=format_scope,
         )
 
-    def show(self, plan_id: str, message: Message | None = None) -> Response:
+    def show(self, plan_id: str, message: PageMessage | None = None) -> Response:
         now = datetime.now(UTC)
         status = self._workspace.open_gate().get_plan_status(plan_id)
         plan = lay_out_plan(status)
@@ -55,7 +55,7 @@ class PlanPages:
             self._workspace.invalidate()  # The next page must not list a reverted edit as open.
         if not message and request.args.get("run", status.number, type=int) != status.number:
             lines = ["This page shows the latest request. The history has the earlier ones."]
-            message = Message("warning", "The same plan was requested again", lines)
+            message = PageMessage("warning", "The same plan was requested again", lines)
         return self._site.render(
             "ui/plan.html.j2", "approvals", now, message, status=status, plan=plan, split_at_ids=split_at_ids
         )
@@ -68,18 +68,22 @@ class PlanPages:
         lines = []
         if response["missing"]:
             lines.append(f"It needs {format_count(response['missing'], 'more approval')}.")
-        return self._site.redirect(f"/plans/{plan_id}", Message("good", "Your approval was recorded", lines))
+        return self._site.redirect(
+            f"/plans/{plan_id}", PageMessage("good", "Your approval was recorded", lines)
+        )
 
     def reject(self, plan_id: str) -> Response:
         shown_id, number = _get_shown_run()
         self._workspace.open_gate().decide(shown_id, "reject", reason=require_reason(), number=number)
-        return self._site.redirect(f"/plans/{plan_id}", Message("good", "Rejected", ["Nothing was changed."]))
+        return self._site.redirect(
+            f"/plans/{plan_id}", PageMessage("good", "Rejected", ["Nothing was changed."])
+        )
 
     def cancel(self, plan_id: str) -> Response:
         shown_id, number = _get_shown_run()
         self._workspace.open_gate().cancel(shown_id, require_reason(), number=number)
         return self._site.redirect(
-            f"/plans/{plan_id}", Message("good", "Cancelled", ["Nothing was changed."])
+            f"/plans/{plan_id}", PageMessage("good", "Cancelled", ["Nothing was changed."])
         )
 
 

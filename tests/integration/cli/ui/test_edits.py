@@ -250,5 +250,6 @@ def test_value_of_an_earlier_report_is_not_shown_as_live(shop: MemoryDeployment,
         del objects[key]
     objects.update(earlier)
     page = Browser().open_edit(finding)
-    assert "30 -> 77" in page.read(".values")
+    assert "77" in page.read("h1")
+    assert "60" not in page.read(".values")
     assert page.buttons == ["Scan the stack"]
