@@ -18,6 +18,8 @@ from tests.support.e2e.change_events import build_change_event, send_change_even
 from tests.support.e2e.fleet import run_fleet
 from tests.support.e2e.gate import GateDriver
 from tests.support.e2e.two_people import TwoPersonGateDriver, get_user_arn
+from tests.support.e2e.ui import BROWSER, PERSONAL_ROLES, launch_browser
+from tests.support.e2e.ui_tasks import respond_in_browser
 from tests.support.notifications.alerts import format_email
 
 MEMBER: Final = "222233334444"
@@ -29,6 +31,7 @@ alert_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:on-call-inbox"]
 urgent_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:pager-inbox"]
 approval_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:approvers-inbox"]
 four_eyes = true
+personal_identities = ["{PERSONAL_ROLES}"]
 
 [[stacks]]
 name = "Shop"
@@ -51,7 +54,7 @@ revert = true
 [[fleets]]
 name = "hub"
 regions = ["{REGION}"]
-include = ["Billing"]
+include = ["Billing", "Mail"]
 revert = true
 """
 BILLING: Final = (
@@ -219,6 +222,12 @@ def test_administrator_in_no_stack_alerts_until_it_is_deleted(gate: GateDriver) 
     scan = gate.run_cli("scan", "no_stack")
     assert scan.status == 0, scan.output
     assert "the resource was deleted" in gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].raw
+
+
+@pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
+def test_edits_are_reverted_accepted_and_ignored_in_a_browser(gate: GateDriver) -> None:
+    with launch_browser() as browser:
+        respond_in_browser(gate, gate.emulator.for_account(MEMBER), browser)
 
 
 def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) -> None:

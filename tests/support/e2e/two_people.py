@@ -10,7 +10,7 @@ from typing import Any
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from scripts.emulator.event_history import EditRecorder
-from scripts.emulator.server import ACCOUNT, REGION
+from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.e2e.gate import GateDriver
 from tests.support.e2e.on_call import Person
 
@@ -32,22 +32,26 @@ class TwoPersonGateDriver(GateDriver):
         arn = self.deployment.outputs[machine]
         name = str(uuid.uuid4())
         execution = f"{arn.replace(':stateMachine:', ':execution:')}:{name}"
+        identity = {"type": "IAMUser", "arn": get_user_arn(user), "principalId": f"AIDA{user}"}
         # Record it first, because the gate waits a minute for a missing record.
-        self._record_start(execution, user)
+        record_execution(self.emulator, execution, identity)
         self.people[user].create_client("stepfunctions").start_execution(
             stateMachineArn=arn, name=name, input=json.dumps({key: get_user_arn(user), **payload})
         )
         return execution
 
-    def _record_start(self, execution: str, user: str) -> None:
-        """The emulator's own records lack `responseElements`."""
-        recorder = EditRecorder(endpoint=self.emulator.endpoint, account=ACCOUNT, region=REGION, person=user)
-        record = {
-            "eventID": str(uuid.uuid4()),
-            "eventTime": format_timestamp(datetime.now(UTC)),
-            "eventSource": "states.amazonaws.com",
-            "eventName": "StartExecution",
-            "userIdentity": {"type": "IAMUser", "arn": get_user_arn(user), "principalId": f"AIDA{user}"},
-            "responseElements": {"executionArn": execution},
-        }
-        recorder.send(record)
+
+def record_execution(emulator: Emulator, execution: str, identity: dict[str, Any]) -> None:
+    """Record who started an execution. The emulator's own records lack `responseElements`."""
+    recorder = EditRecorder(
+        endpoint=emulator.endpoint, account=ACCOUNT, region=REGION, person=identity["arn"]
+    )
+    record = {
+        "eventID": str(uuid.uuid4()),
+        "eventTime": format_timestamp(datetime.now(UTC)),
+        "eventSource": "states.amazonaws.com",
+        "eventName": "StartExecution",
+        "userIdentity": identity,
+        "responseElements": {"executionArn": execution},
+    }
+    recorder.send(record)

@@ -22,6 +22,9 @@ def test_missing_default_deployment_is_no_warning(run: CliRunner, command: str) 
     ("command", "problem"),
     [
         ("status", "There is no deployment"),
+        ("ui", "driftwarden drift --format html"),
+        ("ui Shop", "is not the id of a finding or a plan"),
+        ("ui --profile unknown", "could not be found"),
         ("drift Shop --strict --deployment Other", "There is no deployment Other"),
         ("explain Shop Queue --profile unknown", "could not be found"),
         ("explain Shop Queue --role-arn short", "could not be assumed"),
