@@ -1,13 +1,15 @@
-"""`make demo` runs in a terminal, and shows the alert that the README has."""
+"""`make demo` runs in a terminal, and shows the alert that the README has. `make demo-ui` serves the UI."""
 
 from __future__ import annotations
 
 import os
 import re
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
 import pytest
 
@@ -39,3 +41,22 @@ def test_demo_asks_nothing_and_shows_the_alert_of_the_readme(terminal: int, tmp_
     assert OutputMatcher().match(lines, messages), OutputMatcher().explain_mismatch(lines, messages)
     assert "make demo-ui" in result.stdout
     assert "VisibilityTimeout" in (tmp_path / "index.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.exhaustive
+def test_ui_demo_serves_its_edits_until_it_is_stopped(tmp_path: Path) -> None:
+    command = [sys.executable, "-m", "scripts.demo.ui", "--no-browser"]
+    environment = os.environ | {"TMPDIR": str(tmp_path)}
+    with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            assert process.stdout
+            link = next(line for line in process.stdout if line.startswith("Open ")).split()[1]
+            browser = build_opener(HTTPCookieProcessor(), ProxyHandler({}))
+            with browser.open(link) as overview:
+                assert b"port 22 is open to the internet" in overview.read()
+            with browser.open(f"{overview.url}approvals") as approvals:
+                assert b"Auditors need every version" in approvals.read()
+        finally:
+            process.send_signal(signal.SIGTERM)
+        assert process.wait() == 0
+    assert list(tmp_path.glob("driftwarden-emulator-*")) == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 from collections.abc import Sequence
@@ -29,8 +30,11 @@ def main(arguments: Sequence[str]) -> None:
         progress.print_detail("Every button works, and changes only the emulator.")
         progress.print_detail("Here you can approve your own request. On AWS, that needs a second person.")
         progress.print_text("")
-        with emulator.as_environment():
-            run_driftwarden(["ui", *arguments])
+        # Never restored, so that a request that is still running at the end cannot reach AWS.
+        environment = emulator.environment
+        os.environ.clear()
+        os.environ.update(environment)
+        run_driftwarden(["ui", *arguments])
 
 
 if __name__ == "__main__":
