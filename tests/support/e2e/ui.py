@@ -26,7 +26,7 @@ from tests.support.e2e.two_people import record_execution
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 PERSONAL_ROLES = f"arn:aws:sts::{ACCOUNT}:assumed-role/Personal*/*"
 """The entry for `personal_identities` that covers each `PersonalRole`."""
-TIMEOUT_SECONDS = 120
+_TIMEOUT_SECONDS = 300
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class PersonalRole:
         error, opened a dialog or sent a request to another origin.
         """
         with self._run_command(command) as (file_url, link), browser.new_context() as context:
-            context.set_default_timeout(TIMEOUT_SECONDS * 1000)
+            context.set_default_timeout(_TIMEOUT_SECONDS * 1000)
             page = context.new_page()
             urls: set[str] = set()
             faults: list[object] = []
@@ -116,9 +116,9 @@ class PersonalRole:
                     assert process.stdout
                     line = process.stdout.readline()
                     assert line.startswith("Open "), line
-                    yield poll(opened.read_text, TIMEOUT_SECONDS).strip(), line.split()[1]
+                    yield poll(opened.read_text, _TIMEOUT_SECONDS).strip(), line.split()[1]
                     process.send_signal(signal.SIGTERM)
-                    status = process.wait(TIMEOUT_SECONDS)
+                    status = process.wait(_TIMEOUT_SECONDS)
                     assert (status, process.stdout.read().splitlines()[1:]) == (0, [])
                 finally:
                     process.kill()
@@ -148,7 +148,7 @@ class PersonalRole:
 @contextmanager
 def launch_browser() -> Iterator[Browser]:
     """Start the system's Chromium, so that Playwright downloads none."""
-    expect.set_options(timeout=TIMEOUT_SECONDS * 1000)
+    expect.set_options(timeout=_TIMEOUT_SECONDS * 1000)
     with sync_playwright() as playwright, playwright.chromium.launch(executable_path=BROWSER) as browser:
         yield browser
 

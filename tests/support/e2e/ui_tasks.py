@@ -192,7 +192,7 @@ def _decide(page: Page, button: str, reason: str) -> None:
 
 def _approve_own_request(page: Page) -> None:
     _decide(page, "Approve", "it is urgent")
-    expect(page.get_by_role("alert")).to_contain_text("own request")
+    expect(page.get_by_role("alert")).to_contain_text("You cannot approve a request of your own")
     expect(page.get_by_role("form", name="Decide").get_by_label("Reason")).to_have_value("it is urgent")
 
 
