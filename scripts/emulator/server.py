@@ -126,8 +126,9 @@ class Emulator:
         if self._process and self._process.poll() is None:
             os.killpg(self._process.pid, signal.SIGTERM)
             try:
-                self._process.wait(10)
-            except subprocess.TimeoutExpired:
+                self._process.wait(3)
+            except (subprocess.TimeoutExpired, KeyboardInterrupt):
+                # A second Ctrl-C must not leave it running.
                 os.killpg(self._process.pid, signal.SIGKILL)
                 self._process.wait(10)
         shutil.rmtree(self.folder, ignore_errors=True)
