@@ -176,6 +176,13 @@ def test_stack_of_the_same_name_is_reverted_in_the_hub(gate: GateDriver) -> None
     assert get_delay(gate.emulator) == "1"
 
 
+@pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
+def test_edits_are_reverted_accepted_and_ignored_in_a_browser(gate: GateDriver) -> None:
+    """This must precede `record_calls`, which gives each edit a second author."""
+    with launch_browser() as browser:
+        respond_in_browser(gate, gate.emulator.for_account(MEMBER), browser)
+
+
 def test_edit_in_another_region_is_alerted_by_the_next_run_without_a_trail_or_an_event(
     gate: GateDriver,
 ) -> None:
@@ -222,12 +229,6 @@ def test_administrator_in_no_stack_alerts_until_it_is_deleted(gate: GateDriver) 
     scan = gate.run_cli("scan", "no_stack")
     assert scan.status == 0, scan.output
     assert "the resource was deleted" in gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].raw
-
-
-@pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
-def test_edits_are_reverted_accepted_and_ignored_in_a_browser(gate: GateDriver) -> None:
-    with launch_browser() as browser:
-        respond_in_browser(gate, gate.emulator.for_account(MEMBER), browser)
 
 
 def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) -> None:

@@ -72,10 +72,11 @@ class PersonalRole:
             context.set_default_timeout(_TIMEOUT_SECONDS * 1000)
             page = context.new_page()
             urls: set[str] = set()
-            faults: list[object] = []
+            faults: list[str] = []
             messages: list[str] = []
             page.on("request", lambda sent: urls.add(sent.url))
-            page.on("dialog", lambda dialog: faults.append((dialog.message, dialog.dismiss())))
+            page.on("dialog", lambda dialog: faults.append(dialog.message))
+            page.on("dialog", lambda dialog: dialog.dismiss())
             page.on("pageerror", lambda error: faults.append(error.message))
             page.on("console", lambda message: messages.append(message.text))
             page.goto(file_url, wait_until="commit")
