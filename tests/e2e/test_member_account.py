@@ -240,5 +240,6 @@ def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) 
             messages += [json.loads(message["Body"]) for message in batch]
     tested = [message["TopicArn"] for message in messages if "[test]" in message["Subject"]]
     topics = [topic["TopicArn"] for topic in gate.emulator.client("sns").list_topics()["Topics"]]
-    subscribed = [topic for topic in topics if not topic.endswith("-chat")]
+    # The topic `news` belongs to the stack of the browser test.
+    subscribed = [topic for topic in topics if not topic.endswith(("-chat", ":news"))]
     assert sorted(tested) == sorted(subscribed), output
