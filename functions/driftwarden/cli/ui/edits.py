@@ -93,7 +93,7 @@ class EditPage:
             message,
             edit=edit,
             changes=list_value_changes(edit.entry),
-            baseline=describe_baseline(edit.leading.details),
+            comparison=describe_baseline(edit.leading.details),
             timelines=timelines,
             others=[other for other in edit.stack.edits if other.id not in ids],
         )
