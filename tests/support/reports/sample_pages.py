@@ -1,4 +1,4 @@
-"""The status, report and digest pages of a stack with seven edits. The guide's screenshots show them."""
+"""The status, report and digest pages of a stack with seven edits."""
 
 from __future__ import annotations
 
