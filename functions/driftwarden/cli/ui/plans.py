@@ -33,6 +33,7 @@ class PlanPages:
         except ConfigurationError as error:
             return self._site.render("ui/approvals.html.j2", "approvals", now, unavailable=str(error))
         requests = gate.list_requests()
+        self._update_navigation()
         self._workspace.open_plans = frozenset(item.plan_id for item in requests if item.status == "open")
         return self._site.render(
             "ui/approvals.html.j2",
@@ -48,17 +49,25 @@ class PlanPages:
         now = datetime.now(UTC)
         status = self._workspace.open_gate().get_plan_status(plan_id)
         plan = lay_out_plan(status)
+        if not plan.is_open:
+            self._workspace.invalidate()  # No page may list a reverted edit as open.
+        if not plan.is_running:
+            self._update_navigation()
         if plan.is_open:
             self._workspace.open_plans |= {status.plan.plan_id}
         else:
             self._workspace.open_plans -= {status.plan.plan_id}
-            self._workspace.invalidate()  # The next page must not list a reverted edit as open.
         if not message and request.args.get("run", status.number, type=int) != status.number:
             lines = ["This page shows the latest request. The history has the earlier ones."]
             message = PageMessage("warning", "The same plan was requested again", lines)
         return self._site.render(
             "ui/plan.html.j2", "approvals", now, message, status=status, plan=plan, split_at_ids=split_at_ids
         )
+
+    def _update_navigation(self) -> None:
+        """It lists the stacks, but only for a caller who could read them."""
+        if self._workspace.last_status:
+            self._workspace.preload()
 
     def approve(self, plan_id: str) -> Response:
         shown_id, number = _get_shown_run()

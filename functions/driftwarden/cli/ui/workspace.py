@@ -124,8 +124,8 @@ class Workspace:
         self.needs_credentials = False
 
     def preload(self) -> None:
-        """Load the status while the browser starts."""
-        with suppress(Exception):  # The first page tries again, and shows the error.
+        """Load the status before a page needs it."""
+        with suppress(Exception):  # That page tries again, and shows the error.
             self.load()
 
     def invalidate(self) -> None:

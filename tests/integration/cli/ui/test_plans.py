@@ -191,3 +191,11 @@ def test_list_of_requests_has_the_edit_and_the_mark_of_each_plan(shop: MemoryDep
     (key,) = (key for key in shop.account.objects if key.startswith("plans/"))
     del shop.account.objects[key]
     assert "Its plan could not be read" in browser.open("/approvals").text
+
+
+def test_navigation_beside_an_outcome_no_longer_counts_the_edit(shop: MemoryDeployment, finding: str) -> None:
+    plan = Browser().open_edit(finding).press("Request revert", reason="undo")
+    assert plan.read(".stacks a") == "Shop 1"
+    approved = plan.press("Approve and revert", reason="checked")
+    shop.finish_run()
+    assert approved.reload().read(".stacks a") == "Shop"
