@@ -290,7 +290,8 @@ def identify_values(items: Iterable[SelectedFinding]) -> set[tuple[str, ...]]:
     values: set[tuple[str, ...]] = set()
     for item in items:
         tracked = item.stored.tracked
-        values.add((item.id, item.level, tracked.live_hash if tracked else ""))
+        live_hash = tracked.live_hash if tracked else ""
+        values.add((item.id, item.level, live_hash))
     return values
 
 

@@ -205,7 +205,8 @@ class EditPage:
 
     def _load(self, finding_id: str) -> StoredEdit:
         edit = self._find(finding_id)
-        if edit is None or edit.is_newer_than_stack:
+        # Another person may have decided on its request since the status was loaded.
+        if edit is None or edit.is_newer_than_stack or edit.plan_ids:
             self._workspace.invalidate()
             edit = self._find(finding_id)
         if edit is None:

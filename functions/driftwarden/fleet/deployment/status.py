@@ -141,7 +141,8 @@ def _load_rows(
     exclusions = [item for summary in summaries.values() for item in summary.exclusions]
     reported = {row.stack_id: row for summary in summaries.values() for row in summary.stacks}
     fleets = {row.stack_id: key.split("/")[1] for key, summary in summaries.items() for row in summary.stacks}
-    watched = set(reported).union(scope.stacks if scope else ())
+    listed = scope.stacks if scope else frozenset()
+    watched = set(reported) | listed
     oldest_run = scope.find_oldest_run(summaries) if scope else None
 
     excluded = set()

@@ -199,3 +199,14 @@ def test_navigation_beside_an_outcome_no_longer_counts_the_edit(shop: MemoryDepl
     approved = plan.press("Approve and revert", reason="checked")
     shop.finish_run()
     assert approved.reload().read(".stacks a") == "Shop"
+
+
+def test_edit_drops_a_request_that_another_person_has_just_rejected(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    browser = Browser()
+    browser.open_edit(finding).press("Request revert", reason="undo")
+    assert "Review the requested revert" in browser.open_edit(finding).text
+    Browser().open("/approvals").follow("Awaiting approval").press("Reject", reason="not now")
+    shop.finish_run("rejected")
+    assert "Review the requested revert" not in browser.open_edit(finding).text
