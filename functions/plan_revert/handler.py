@@ -31,6 +31,7 @@ from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.gate.run_names import build_run_name
 from driftwarden.gate.scope import build_scope, limit_scan, resolve_findings
+from driftwarden.gate.seen_values import check_seen_values
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.gate.verification import check_approved, list_stale_paths, verify_resources
 from driftwarden.remediation.apply.remaining import list_remaining_drift
@@ -78,7 +79,8 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
     A run is the execution that waits for approval, and `review` is the summary that it shows. A plan without
     items gets no run: `number`, `name` and `review` are empty, and `outcome` and `why` give the cause.
-    `skipped` has a sentence for each requested finding that has ended or was accepted.
+    `skipped` has a sentence for each requested finding that has ended or was accepted. `notCompared` has
+    the ids in the request's `seenValues` whose values may have changed unnoticed.
     """
     execution_input = environment.verifier.require_running(execution, environment.revert_arn).input
     request: RevertRequest | FindingsRequest
@@ -102,7 +104,9 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
 
     get_history = partial(load_valid_history, environment.bucket, stack_id)
     skipped: list[str] = []
+    not_compared: list[str] = []
     if isinstance(request, FindingsRequest):
+        not_compared = check_seen_values(request.seen_values, scan.report, get_history)
         request, skipped = _skip_closed_findings(request, scan, get_history)
         _refuse_ended_findings(environment, stack_id, request.findings, scan)
         content, full_plan = _plan_findings(request, stack, scan, get_history)
@@ -130,6 +134,7 @@ def _plan(event: dict[str, Any], execution: str, environment: GateEnvironment) -
         "requestedBy": requested_by,
         "why": "",
         "skipped": list(map(stack.redactor.redact_text, skipped)),
+        "notCompared": not_compared,
     }
     logger.info("Plan created", extra={"result": response})
 

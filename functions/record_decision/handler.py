@@ -26,6 +26,7 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
     UsageError,
 )
+from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, shorten_id
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
@@ -259,13 +260,14 @@ def _load_plan(audit_store: AuditStore, approval: ApprovalRequest) -> PlanDocume
 def add_vote(decision: Decision, run: ExecutionInfo, environment: GateEnvironment) -> Decision:
     """Store an approval and return it with the run's other approvals listed in `votes`.
 
-    A stored vote counts only if its `decide` execution confirms it.
+    A stored vote counts only if its `decide` execution confirms it, and each person counts once.
     """
     store = environment.audit_store
     store.put_vote(decision)
     # Listed afterwards, so that the later of two concurrent votes sees both.
     stored = store.list_votes(decision.plan_id, decision.number)
-    counted = {vote.execution for vote in stored if _is_genuine(vote, decision, run, environment)}
+    genuine = [vote for vote in stored if _is_genuine(vote, decision, run, environment)]
+    counted = {vote.execution for vote in select_counted_votes([decision, *genuine])}
     return decision.model_copy(update={"votes": sorted(counted - {decision.execution})})
 
 

@@ -183,6 +183,7 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
         "requestedBy",
         "why",
         "skipped",
+        "notCompared",
         "review",
     )
     outcomes = {

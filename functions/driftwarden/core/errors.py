@@ -193,6 +193,10 @@ class ApprovalExpired(GateError):
     """The approval deadline has passed."""
 
 
+class ValueChangedError(GateError):
+    """A live value is no longer the one that the requester of a revert saw."""
+
+
 class UnverifiedInvocationError(GateError):
     """An approval function's input does not match a Step Functions execution."""
 

@@ -115,6 +115,7 @@ class Evidence:
             has another logical id now, a part of the path became a secret, or a child was confirmed.
         is_unchanged: The live value is the one that the history has, even if it is now masked.
         has_new_hash: The hash shows another value than the one that the history has.
+        is_hash_inherited: This scan could not hash the value, so the observation has the history's hash.
     """
 
     expectation: Expectation
@@ -123,4 +124,5 @@ class Evidence:
     previous_key: str = ""
     is_unchanged: bool = False
     has_new_hash: bool = False
+    is_hash_inherited: bool = False
     deploy_mask: DeployMask | None = None

@@ -30,7 +30,7 @@ Where to look:
     documents, keys, audit_store: What is stored about a request.
     run_names: The name of a run, which people can give in place of its plan id.
     rules, execution_verifier, identity, approver_policy: The checks of a decision, and of who submitted it.
-    scope, plan_limits: What a request selects.
+    scope, plan_limits, seen_values: What a request selects.
     revalidation, executor, verification: How that is applied with `driftwarden.remediation`, and checked.
     iam/: The check of a plan against the revert role, and the session policy of each write.
     messages/: What approvers read.

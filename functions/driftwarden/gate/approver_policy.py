@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -156,6 +156,21 @@ class ApproverPolicy:
                     f"{approver.arn} is not an allowed approver. Nothing was changed. Request the revert "
                     "again and use one of the configured approvers."
                 )
+
+
+def select_counted_votes(votes: Iterable[Decision]) -> list[Decision]:
+    """Return the first vote of each person, by the self-reported names.
+
+    A vote without a name counts, and so does each session of a personal role, which can have its own source
+    identity. `ApproverPolicy.verify_identities` refuses those that CloudTrail shows to be of one person.
+    """
+    by_person: dict[str, Decision] = {}
+    for vote in votes:
+        name = vote.decided_by or vote.execution
+        if session := _SSO_SESSION.search(name):
+            name = f"user {session['user']}"
+        by_person.setdefault(name, vote)
+    return list(by_person.values())
 
 
 def _require_person(identity: CallerIdentity, outcome: str = "Nothing was changed.") -> None:

@@ -13,7 +13,9 @@ from typing import TypeVar
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
 from driftwarden.core.model import StackRef
+from driftwarden.core.unknown_values import has_masked
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.findings.storage.store import load_history
 from driftwarden.gate import keys
 from driftwarden.gate.documents import (
@@ -118,15 +120,27 @@ class AuditStore:
         return plan_ids.pop()
 
     def get_open_findings(self, plan: PlanContent) -> dict[str, FindingDetails]:
-        """Return the stack's open findings and authors, by id. Scanners write this, so only display it."""
+        """Return the open findings that have the plan's live values, with their authors, by id.
+
+        A masked value is left out, because a plan has nothing that tells it from another one. Scanners write
+        the findings, so only display them.
+        """
         try:
             history = load_history(self._bucket, plan.stack_id).content
         except PublishError:
             # This must not hold up a request.
             return {}
 
+        planned: dict[tuple[str, str], str] = {
+            (name, item.path): hash_shown_value(item.live)
+            for name, item in plan.list_items()
+            if not has_masked(item.live)
+        }
         findings = {}
         for finding in history.open_findings:
+            value_hash = planned.get((finding.logical_id, finding.path))
+            if not (value_hash and finding.live_hash.startswith(value_hash)):
+                continue
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
             details = FindingDetails.from_finding(finding.to_finding(plan.stack_id))
             findings[finding_id] = replace(details, id=finding_id)

@@ -14,12 +14,22 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import ConfigurationError, DriftwardenError, GateError, PlanMismatch, UnknownPlan
+from driftwarden.core.deployment_outputs import ADDED_GATE_FIELDS, GATE_FIELDS_OUTPUT
+from driftwarden.core.errors import (
+    ConfigurationError,
+    DriftwardenError,
+    GateError,
+    PlanMismatch,
+    UnknownPlan,
+    UsageError,
+    ValueChangedError,
+)
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.installation import advise_change
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment
+from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import (
     Decision,
@@ -45,6 +55,10 @@ _OUTPUTS: Final = {
 _TIMEOUT_SECONDS: Final = 900.0
 _MAX_RECENT_REQUESTS: Final = 50
 _CONCURRENCY: Final = 8
+_OUTDATED_DEPLOYMENT: Final = (
+    "The deployment is older than this command, and cannot check that you act on what you saw. Nothing was "
+    "changed. Upgrade the deployment with `make deploy`, or use the command of the deployed version."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,10 +110,15 @@ class PlanStatus:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApprovalClient:
-    """Calls a deployment's approval gate with the caller's own credentials."""
+    """Calls a deployment's approval gate with the caller's own credentials.
+
+    Attributes:
+        unsupported_fields: The input fields that the deployed release does not know.
+    """
 
     clients: Clients
     gate_resources: GateResources
+    unsupported_fields: frozenset[str] = frozenset()
     sleep: Callable[[float], None] = field(default=time.sleep)
 
     @classmethod
@@ -123,9 +142,11 @@ class ApprovalClient:
                 f"The deployment {deployment.main.name} does not allow reverts ({', '.join(missing)} "
                 f"missing). To add it, {advise_change('set `revert` to true')}."
             )
+        supported = outputs.get(GATE_FIELDS_OUTPUT, "").split(",")
         return cls(
             clients=deployment.clients,
             gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
+            unsupported_fields=frozenset(ADDED_GATE_FIELDS).difference(supported),
         )
 
     def request(self, selection: Mapping[str, Any], reason: str) -> dict[str, Any]:
@@ -133,12 +154,14 @@ class ApprovalClient:
 
         Args:
             selection: `findings`, or `stack` and `region` with the optional `account`, `source`, `removals`.
+                With `findings`, the optional `seenValues` has a serialized `SeenValue` for each id.
             reason: Justification, shown to approvers and stored in the audit record.
 
         Returns:
             The planner's response, including `outcome`, `planId` and resource counts.
 
         Raises:
+            ValueChangedError: A live value differs from the one in `seenValues`.
             GateError: The execution could not be started or did not succeed.
         """
         execution_input = {**selection, "reason": reason, "requestedBy": self.clients.caller_arn}
@@ -311,11 +334,14 @@ class ApprovalClient:
         )
         run = verifier.require_execution(plan_status.execution, machines.run)
 
-        def has_voted(execution: str) -> bool:
+        def load_vote(execution: str) -> Decision | None:
             vote = store.get_vote(plan_status.plan.plan_id, plan_status.number, execution)
-            return vote is not None and verifier.confirms_vote(vote, run)
+            if vote and verifier.confirms_vote(vote, run):
+                return vote
+            return None
 
-        return sum(map_concurrently(has_voted, self._list_decide_executions(run.started_at), _CONCURRENCY))
+        votes = map_concurrently(load_vote, self._list_decide_executions(run.started_at), _CONCURRENCY)
+        return len(select_counted_votes(filter(None, votes)))
 
     def _list_decide_executions(self, since: datetime) -> set[str]:
         paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
@@ -355,9 +381,19 @@ class ApprovalClient:
                 self.sleep(1)
 
         if description["status"] != "SUCCEEDED":
-            raise GateError(f"{_get_failure_cause(description)} (execution {arn})")
+            raise self._build_failure(arn, description, execution_input)
         output: dict[str, Any] = json.loads(description["output"])
         return output
+
+    def _build_failure(
+        self, arn: str, description: Mapping[str, Any], execution_input: Mapping[str, Any]
+    ) -> GateError:
+        error_name = description.get("error")
+        if error_name == ValueChangedError.__name__:
+            return ValueChangedError(_get_failure_cause(description))
+        if error_name == UsageError.__name__ and self.unsupported_fields.intersection(execution_input):
+            return GateError(_OUTDATED_DEPLOYMENT)
+        return GateError(f"{_get_failure_cause(description)} (execution {arn})")
 
     def _describe_run(self, execution: str) -> dict[str, Any]:
         """Return the response of DescribeExecution, or {} if there is no such execution."""

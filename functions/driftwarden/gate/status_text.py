@@ -150,6 +150,8 @@ def _describe_status(plan_status: PlanStatus) -> str:
         return "ending"
     if plan_status.decision:
         return "approved, and in progress"
+    if plan_status.request and plan_status.request.status == "expired":
+        return "expired"
     return "waiting for approval"
 
 

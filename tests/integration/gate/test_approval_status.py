@@ -51,6 +51,22 @@ def test_missing_approvals_count_only_genuine_votes(
     assert load_approvals(plan) == (0, "")
 
 
+@pytest.mark.parametrize("permission_set", ["Ops", "Admin"])
+def test_two_votes_of_one_person_count_once(
+    gate: GateHarness, monkeypatch: pytest.MonkeyPatch, permission_set: str
+) -> None:
+    session = "arn:aws:sts::123456789012:assumed-role/AWSReservedSSO_{}_0123/{}".format
+    monkeypatch.setenv("APPROVALS", "2")
+    gate.drift()
+    plan = open_request(gate)
+    gate.decide(plan, decidedBy=session("Ops", "bob"))
+    assert gate.decide(plan, by="d-2", decidedBy=session(permission_set, "bob"))["missing"] == 1
+    assert load_approvals(plan) == (1, "It has 1 of 2 approvals, and needs 1 more.")
+
+    assert gate.decide(plan, by="d-3", decidedBy=session("Ops", "eve"))["missing"] == 0
+    assert gate.execute(plan) == {"results": {"reverted": 2}}
+
+
 def test_decision_on_a_cancelled_request_does_not_apply_to_its_repetition(gate: GateHarness) -> None:
     gate.drift()
     first = open_request(gate)

@@ -37,6 +37,7 @@ PLANNED = {
     "requestedBy": None,
     "why": "",
     "skipped": [],
+    "notCompared": [],
     "review": {"reason": REQUEST["reason"]},
 }
 

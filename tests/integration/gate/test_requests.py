@@ -197,7 +197,7 @@ class TestFindings:
         record_editor(drifted_gate)
         history = drifted_gate.harness.report(key := "findings/123456789012/us-east-1/Shop.json")
         history["findings"] = [
-            {**f, "severity": f["severity"] | {"level": "low"}, "liveHash": "00"} for f in history["findings"]
+            {**f, "severity": f["severity"] | {"level": "low"}} for f in history["findings"]
         ]
         drifted_gate.harness.s3.put_object(Bucket="reports", Key=key, Body=json.dumps(history))
         drifted_gate.calls.recorded.clear()

@@ -30,7 +30,7 @@ from tests.support.scan.cloudtrail_records import Record, build_record, build_ro
 
 _GATE_OUTPUTS: Final = {
     f"{name}StateMachineArn": MACHINES[f"{name.upper()}_ARN"] for name in ("Revert", "Run", "Decide")
-}
+} | {"GateInputFields": "number,seenValues"}
 
 
 class _Gate(GateHarness):
@@ -49,7 +49,8 @@ class _Gate(GateHarness):
         try:
             self.states.end(execution, "SUCCEEDED", output=json.dumps(self._run(execution, given)))
         except DriftwardenError as error:
-            self.states.end(execution, "FAILED", cause=json.dumps({"errorMessage": str(error)}))
+            cause = json.dumps({"errorMessage": str(error)})
+            self.states.end(execution, "FAILED", error=type(error).__name__, cause=cause)
         return {"executionArn": execution}
 
     def _run(self, execution: str, given: dict[str, Any]) -> Any:

@@ -10,8 +10,6 @@ from flask import request
 from werkzeug import Response
 
 from driftwarden.aws.error_codes import is_denied
-from driftwarden.cli.lookup.findings import load_stored_stack, select_findings
-from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.responses.accept import propose_acceptance, propose_acceptance_withdrawal
@@ -23,19 +21,23 @@ from driftwarden.cli.ui.choices import ResponseChoice, StoredEdit, identify_valu
 from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
 from driftwarden.cli.ui.frame import PageMessage, Site, get_field, require_reason
 from driftwarden.cli.ui.tokens import TokenStore
-from driftwarden.core.errors import DriftwardenError
+from driftwarden.core.errors import DriftwardenError, ValueChangedError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
-from driftwarden.core.model import SeverityLevel
-from driftwarden.findings.model.finding import FindingState
+from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.gate.seen_values import SeenValue
 from driftwarden.pages.values import list_value_changes
 from driftwarden.reports.description import describe_baseline, to_sentence
+from driftwarden.reports.display import format_location
 
 _CHANGED: Final = (
     "The edit has changed since its page was loaded, so nothing was done. This is its present state."
 )
-_NOT_CHECKED: Final = (
-    "No scan could confirm that the values are still those that you saw. Check the plan below, and cancel "
-    "the request if they differ."
+_NOT_COMPARED: Final = (
+    "It is masked or was not fully read, and could not be compared. Cancel the request if you are not sure."
+)
+_NOT_SCANNED: Final = (
+    "This page may still show the old value. Reload it after the next scan, or ask someone with the "
+    "responder policy to scan the stack."
 )
 
 
@@ -102,48 +104,39 @@ class EditPage:
         edit = self._load_as_shown(finding_id)
         ids = _select_ids(edit, "revert")
         reason = require_reason()
-        is_current = self._check_live_values(edit, ids)
-        response = self._workspace.open_gate().request({"findings": ids}, reason)
-        skipped = list(map(self._workspace.redactor.sanitize_text, response.get("skipped", ())))
-        if response["outcome"] == "nothingToRevert":
-            lines = ["AWS has the expected values. Scan the stack to update this page.", *skipped]
-            return self._site.redirect(
-                f"/edits/{finding_id}", PageMessage("warning", "Nothing to revert", lines)
-            )
+        selection = {"findings": ids, "seenValues": _hash_values(edit, ids)}
+        try:
+            response = self._workspace.open_gate().request(selection, reason)
+        except ValueChangedError as error:
+            raise OutdatedPageError(f"{error} {self._rescan(edit.leading.stack)}") from error
 
+        skipped = list(map(self._workspace.redactor.sanitize_text, response["skipped"]))
         message = PageMessage(
             "good", "Revert requested", ["Nothing is written until it is approved.", *skipped]
         )
         if response["outcome"] == "alreadyOpen":
             message = PageMessage("warning", "The same plan is already awaiting approval", skipped)
-        if not is_current:
-            message = PageMessage("warning", message.title, [_NOT_CHECKED, *message.lines])
+        warnings = [
+            f"{format_location(item.finding)} may have changed since you saw it. {_NOT_COMPARED}"
+            for item in edit.items
+            if item.finding and item.id in response["notCompared"]
+        ]
+        if warnings:
+            message = PageMessage("warning", message.title, [*warnings, *message.lines])
         return self._site.redirect(f"/plans/{response['planId']}", message)
 
-    def _check_live_values(self, shown: StoredEdit, ids: Sequence[str]) -> bool:
-        """Scan the stack, and return whether that confirmed the values. Raises OutdatedPageError.
-
-        The planner undoes whatever is live under an id. Since the last scan, a responder may have replaced
-        the shown value with one that contains the incident.
-        """
+    def _rescan(self, stack: StackId) -> str:
+        """Try to scan a stack, and return sentences that say whether the page has the new values."""
         session, _ = self._workspace.open_session()
         try:
-            problem = scan_stack(session, shown.leading.stack)
+            problem = scan_stack(session, stack)
         except DriftwardenError as error:
             if not is_denied(error):
                 raise
-            return False  # The requester policy allows no scan.
-
-        bucket = self._workspace.open_reports()
-        stored = select_findings(
-            bucket, load_stored_stack(session, bucket, shown.leading.stack), ids
-        ).values()
-        still_open = [item for item in stored if item.tracked and item.tracked.is_open]
-        expected = identify_values(item for item in shown.items if item.id in ids)
-        if identify_values(map(SelectedFinding.from_history, still_open)) != expected:
-            raise OutdatedPageError(_CHANGED)
-        is_unchecked = any(item.tracked and item.tracked.state is FindingState.UNKNOWN for item in stored)
-        return not (problem or is_unchecked)
+            problem = "You may not start a scan."
+        if problem:
+            return f"{to_sentence(problem)} {_NOT_SCANNED}"
+        return "The stack was scanned again, and this page shows the result."
 
     def respond(self, finding_id: str) -> Response:
         """Handle each step of a response that has a preview. The preview repeats the form's fields."""
@@ -230,6 +223,14 @@ def _select_ids(edit: StoredEdit, response: str) -> list[str]:
     if not ids:
         raise OutdatedPageError(_CHANGED)
     return ids
+
+
+def _hash_values(edit: StoredEdit, ids: Sequence[str]) -> dict[str, dict[str, str]]:
+    return {
+        item.id: SeenValue.from_stored(item.finding, item.stored.tracked).model_dump(by_alias=True)
+        for item in edit.items
+        if item.id in ids and item.finding and item.stored.tracked
+    }
 
 
 def _propose(session: CommandSession, edit: StoredEdit, response: str) -> Proposal:

@@ -80,15 +80,16 @@ def list_skipped_ids(
             skipped.append(SkippedId.from_suppression(finding.id, format_location(finding), suppression))
     found = {finding.id for finding in report.findings}
     if missing := [finding_id for finding_id in requested if finding_id not in found]:
-        skipped += _list_ended(missing, report, load_history())
+        skipped += list_ended_ids(missing, report, load_history())
     if {item.id for item in skipped}.issuperset(requested):
         return []
     return skipped
 
 
-def _list_ended(
+def list_ended_ids(
     missing: Iterable[str], report: StackReport, history: FindingHistory | None
 ) -> list[SkippedId]:
+    """Return those of the ids that a new scan lacks whose findings have ended."""
     if history is not None:
         tracked = history.findings_by_id
         return [

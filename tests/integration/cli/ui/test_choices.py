@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from datetime import timedelta
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -64,7 +65,12 @@ def test_revert_requests_the_ids_of_the_alert(
         assert len(page.list_texts("[aria-label=Revert] .check .caution")) == optional
         assert ("contain an incident" in page.text) == ("Policy" in attributes)
         plan = page.press("Request revert", reason="undo")
-        assert shop.list_inputs()[-1] == {"findings": ids, "reason": "undo", "requestedBy": CALLER}
+        assert shop.list_inputs()[-1] == {
+            "findings": ids,
+            "seenValues": dict.fromkeys(ids, ANY),
+            "reason": "undo",
+            "requestedBy": CALLER,
+        }
     assert plan.headline == "The same plan is already awaiting approval"
 
 

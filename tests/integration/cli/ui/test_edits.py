@@ -15,7 +15,6 @@ from driftwarden.cli.ui import edits
 from tests.support import clock
 from tests.support.cli.deployment_lookup import deny
 from tests.support.cli.runner import invoke_cli_without_capsys
-from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import MemoryDeployment
@@ -195,29 +194,6 @@ def test_rule_of_several_stacks_is_withdrawn_only_by_a_command(shop: MemoryDeplo
     assert preview.buttons == ["Back"]
     run(*shlex.split(preview.commands[0])[1:])
     assert b"[[ignore]]" not in shop.account.objects["ignore.toml"]
-
-
-def test_revert_is_refused_if_the_value_changed_after_the_last_scan(
-    shop: MemoryDeployment, finding: str
-) -> None:
-    page = Browser().open_edit(finding)
-    shop.edit_queue(VisibilityTimeout=77)
-    refused = page.press("Request revert", reason="undo")
-    assert (refused.headline, shop.list_inputs()) == ("Review it again", [])
-    assert "VisibilityTimeout 30 77" in refused.read(".values")
-    requested = refused.press("Request revert")
-    assert requested.headline == "Revert requested"
-    assert "No scan could confirm" not in requested.text
-
-
-@pytest.mark.parametrize("code", ["AccessDeniedException", "ServiceException"])
-def test_requester_is_warned_if_no_scan_confirms_the_values(
-    shop: MemoryDeployment, finding: str, code: str
-) -> None:
-    shop.fail_with(build_client_error(code), "Invoke")
-    requested = Browser().open_edit(finding).press("Request revert", reason="undo")
-    assert requested.headline == "Revert requested"
-    assert "No scan could confirm" in requested.text
 
 
 def test_history_calls_an_accepted_value_accepted_when_it_returns(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import ANY
 
 from tests.support.cli.deployment_lookup import deny
 from tests.support.cli.runner import invoke_cli_without_capsys
@@ -49,7 +50,7 @@ def test_form_is_not_sent_again_by_itself(shop: MemoryDeployment, finding: str) 
     expire_once(shop, "DescribeExecution")
     failed = page.press("Request revert", reason="undo")
     assert failed.headline == SIGN_IN
-    assert shop.list_writes() == ["Invoke", "StartExecution"]
+    assert shop.list_writes() == ["StartExecution"]
     assert "Review the requested revert" in failed.text
 
 
@@ -73,7 +74,9 @@ def test_form_survives_expired_credentials_and_is_refused_for_another_caller(
 
     shop.caller = CALLER
     assert refused.press("Send it again").headline == "Revert requested"
-    assert shop.list_inputs() == [{"findings": [finding], "reason": "undo", "requestedBy": CALLER}]
+    assert shop.list_inputs() == [
+        {"findings": [finding], "seenValues": {finding: ANY}, "reason": "undo", "requestedBy": CALLER}
+    ]
 
 
 def test_confirmation_with_expired_credentials_leads_to_a_new_preview(

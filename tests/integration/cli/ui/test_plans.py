@@ -119,6 +119,25 @@ def test_request_whose_edit_has_ended_cannot_be_approved(shop: MemoryDeployment,
     assert (page.read("main .pill"), page.buttons) == ("Expired", [])
 
 
+def test_request_whose_edit_was_accepted_no_longer_waits(finding: str, plan: Page) -> None:
+    assert "waiting for approval" in plan.text
+    Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
+    page = plan.reload()
+    assert page.read("main .pill") == "Expired"
+    assert "waiting for approval" not in page.text
+
+
+@pytest.mark.parametrize(("live", "is_named"), [(60, True), (77, False)])
+def test_plan_names_only_the_author_of_its_own_value(
+    shop: MemoryDeployment, finding: str, live: int, is_named: bool
+) -> None:
+    shop.edit_queue(VisibilityTimeout=live)
+    invoke_cli_without_capsys("revert", "request", finding, "--reason", "undo")
+    planned = shop.gate.last_plan
+    assert ("role ops" in str(planned["review"])) is is_named
+    assert ("role ops" in Browser().open(f"/plans/{planned['planId']}").text) is is_named
+
+
 def test_page_has_all_that_revert_show_prints(empty: MemoryDeployment) -> None:
     empty.watch(Queue=build_queue("Shop"), Old=build_queue("old"), Group=build_security_group("sg-1"))
     empty.scan()

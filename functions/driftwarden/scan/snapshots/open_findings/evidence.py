@@ -142,6 +142,7 @@ class EvidenceBuilder:
                 from_snapshot=finding.evidence.from_snapshot,
                 previous_key=finding.key,
                 is_unchanged=is_unchanged,
+                is_hash_inherited=not live_hash,
             ),
         )
 
@@ -172,6 +173,7 @@ class EvidenceBuilder:
             # Without the key, a masked value keeps its identity until a later scan can check it.
             observation=replace(seen, hash=seen.hash or previous.hash),
             has_new_hash=has_new_hash and not is_same_edit,
+            is_hash_inherited=not seen.hash,
             from_snapshot=item.expected_from is ExpectedFrom.SNAPSHOT,
             previous_key=previous.key,
             is_unchanged=previous.is_unchanged or has_new_details or is_same_edit,

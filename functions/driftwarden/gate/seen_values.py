@@ -1,0 +1,105 @@
+"""Binds a request to the live values that the requester saw. A finding keeps its id if its value changes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Self
+
+from pydantic import Field
+
+from driftwarden.core.errors import ValueChangedError
+from driftwarden.core.evidence import Observation
+from driftwarden.core.findings import Finding, StackReport
+from driftwarden.core.formatting.names import truncate_list
+from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.json_model import JsonModel
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.value_hashes import has_keyed_hash
+from driftwarden.remediation.model.hashes import compute_redacted_hash
+from driftwarden.remediation.plan.partners import HistoryLoader
+from driftwarden.reports.display import format_location
+from driftwarden.scan.evaluate.skipped_ids import list_ended_ids
+from driftwarden.scan.snapshots.open_findings.live_values import is_comparable
+
+_MAX_LISTED = 10
+
+
+class SeenValue(JsonModel):
+    """The hashes of a live value. Both ignore list order, and neither lets a reader test a guessed secret.
+
+    Attributes:
+        plain_hash: Empty if a part of the value is masked.
+        keyed_hash: See `Observation.hash`. It does not depend on the masks, which can differ between roles.
+    """
+
+    plain_hash: str = Field(default="", pattern=r"^([0-9a-f]{32})?$")
+    keyed_hash: str = Field(default="", pattern=r"^([0-9a-f]{8}:[0-9a-f]{32})?$")
+
+    @classmethod
+    def from_stored(cls, finding: Finding, tracked: TrackedFinding) -> Self:
+        """Hash a finding of a stored report. Only the finding history has its keyed hash."""
+        observation = tracked.evidence.observation or Observation()
+        keyed_hash = (tracked.value.deploy_mask or observation).hash
+        # A scan during a deploy keeps the observation of the previous value.
+        if has_keyed_hash(tracked.live_hash) and not tracked.live_hash.endswith(keyed_hash.partition(":")[2]):
+            keyed_hash = ""
+        return cls._build(finding, observation, keyed_hash)
+
+    @classmethod
+    def from_scanned(cls, finding: Finding) -> Self:
+        """Hash a finding of this process's scan."""
+        evidence = finding.evidence
+        if evidence is None:
+            return cls._build(finding, Observation(), "")
+        keyed_hash = "" if evidence.is_hash_inherited else finding.value_hash
+        return cls._build(finding, evidence.observation, keyed_hash)
+
+    @classmethod
+    def _build(cls, finding: Finding, observation: Observation, keyed_hash: str) -> Self:
+        # A scan that could read or compare more has another form of the same value.
+        if observation.lacks_details or observation.is_unproven:
+            return cls()
+        if finding.is_masked:
+            return cls(keyed_hash=keyed_hash)
+        return cls(plain_hash=compute_redacted_hash(finding.path, finding.live), keyed_hash=keyed_hash)
+
+    def matches(self, other: SeenValue) -> bool | None:
+        """Return whether both are of the same value, or None if they cannot be compared."""
+        if self.plain_hash and other.plain_hash:
+            return self.plain_hash == other.plain_hash
+        if is_comparable(self.keyed_hash, other.keyed_hash):
+            return self.keyed_hash == other.keyed_hash
+        return None
+
+
+def check_seen_values(
+    seen: Mapping[str, SeenValue], report: StackReport, get_history: HistoryLoader
+) -> list[str]:
+    """Compare the values that a requester saw, by finding id, with those of the planner's scan.
+
+    An id that is unknown, or whose resource could not be read, is left for `resolve_findings` to refuse.
+
+    Returns:
+        The ids of the findings whose values could not be compared.
+
+    Raises:
+        ValueChangedError: A value differs, or its finding has ended.
+    """
+    findings = {finding.id: finding for finding in report.findings if finding.id in seen}
+    changed = []
+    not_compared = []
+    for finding in findings.values():
+        is_same = seen[finding.id].matches(SeenValue.from_scanned(finding))
+        if is_same is None:
+            not_compared.append(finding.id)
+        elif not is_same:
+            changed.append(format_location(finding))
+    # An edited element of a list can have another id, so an end is a change too.
+    if missing := sorted(seen.keys() - findings.keys()):
+        changed += [item.location or item.id for item in list_ended_ids(missing, report, get_history())]
+    if changed:
+        locations = escape_controls(", ".join(truncate_list(changed, _MAX_LISTED)))
+        raise ValueChangedError(
+            f"The live value of {locations} is no longer the one that you saw, so no revert was requested."
+        )
+    return not_compared
