@@ -90,12 +90,13 @@ class RequestSummary(LenientModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanStatus:
-    """A plan and its latest run. If it has no run, `number` is 0 and `status` is empty."""
+    """A plan and one of its runs. If it has none, `number` is 0 and `status` is empty."""
 
     plan: PlanDocument
     number: int
     execution: str
     status: str
+    has_later_run: bool = False
     failure: str = ""
     """The cause that Step Functions reports for a failed or stopped run."""
     decision: Decision | None
@@ -258,11 +259,12 @@ class ApprovalClient:
         store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         return store.get_plan(StackRef(request.stack, request.region, request.source), request.plan_id)
 
-    def get_plan_status(self, id_or_name: str) -> PlanStatus:
+    def get_plan_status(self, id_or_name: str, run_number: int = 0) -> PlanStatus:
         """Load a plan with the status, decision and outcome of its latest run.
 
         Args:
             id_or_name: The plan id, its first characters, or the name of its latest run.
+            run_number: Load this earlier run instead, if there is one.
 
         Raises:
             UnknownPlan: It refers to no plan, to several, or to another run than the latest.
@@ -280,6 +282,10 @@ class ApprovalClient:
             number += 1
             run = next_run
         reference.require_latest(plan.plan.stack, plan_id, number)
+        has_later_run = 0 < run_number < number
+        if has_later_run:
+            number = run_number
+            run = self._find_run(plan, number)
 
         open_findings = audit_store.get_open_findings(plan.plan)
         if not number:
@@ -301,6 +307,7 @@ class ApprovalClient:
             number=number,
             execution=run["executionArn"],
             status=run.get("status", ""),
+            has_later_run=has_later_run,
             failure=failure,
             decision=audit_store.get_decision(plan_id, number),
             outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),

@@ -63,7 +63,7 @@ class Revalidator:
             return job.build_result(RevertStatus.FAILED, _INTERRUPTED_REASON)
         if conflict:
             return job.build_result(
-                RevertStatus.CHANGED, f"changed since approval: {conflict}; request a new revert"
+                RevertStatus.CHANGED, f"changed since the plan: {conflict}; request a new revert"
             )
 
         # An earlier attempt may have ended findings by its own writes, so only the remaining work counts.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -24,6 +24,8 @@ from driftwarden.gate.messages.text import format_action
 from driftwarden.gate.scope import describe_scope
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.edits import render_remaining
+
+NO_OPEN_FINDINGS: Final = "all of its findings have ended or are hidden, so it cannot be approved."
 
 
 def serialize_plan_status(plan_status: PlanStatus) -> dict[str, Any]:
@@ -54,34 +56,29 @@ def render_plan_status(plan_status: PlanStatus) -> Iterator[str]:
     yield f"Plan {shorten_id(plan_status.plan.plan_id)}"
     stack = escape_controls(content.stack)
     yield f"  for {stack} in {content.region}, account {content.account} ({content.source}),"
-    yield from render_origin(plan_status)
     yield from render_request(plan_status)
 
     # A terminal has no size limit, so no entry is omitted and no warning hidden.
     entries = build_plan_entries(content, {}, sys.maxsize)
     edits = build_edit_entries(content, plan_status.open_findings)
     yield from render_plan({**entries, "edits": edits, "hidden": {}, "omitted": {}})
-    yield from ("", *render_run(plan_status), *render_decision(plan_status))
+    yield from ("", *render_run(plan_status))
     if plan_status.outcome:
-        yield from render_outcome(plan_status.outcome)
-        yield from render_remaining_drift(plan_status.outcome)
+        yield from render_results(plan_status.outcome)
+        yield from _render_remaining_drift(plan_status.outcome)
 
 
-def render_origin(plan_status: PlanStatus) -> Iterator[str]:
-    """Yield when and from what the plan was made, and its scope."""
+def render_request(plan_status: PlanStatus) -> Iterator[str]:
+    """Yield when and from what the plan was made, who requested its latest run, and the deadline."""
     content = plan_status.plan.plan
     origin = escape_controls(content.state.key) or "the deployed template"
     yield f"  created {format_time(plan_status.plan.planned_at)} from {origin} ({content.state.etag})"
     yield f"Scope: {format_scope(describe_scope(content))}"
-
-
-def render_request(plan_status: PlanStatus) -> Iterator[str]:
-    """Yield who requested the latest run, and its deadline."""
     if request := plan_status.request:
         yield _format_request(request)
         yield f"Deadline: {format_time(request.expires_at) or 'unknown'}"
         if request.status == "expired" and not plan_status.outcome:
-            yield "Expired: all of its findings have ended or are hidden, so it cannot be approved."
+            yield f"Expired: {NO_OPEN_FINDINGS}"
 
 
 def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:
@@ -118,7 +115,7 @@ def describe_approvals(plan_status: PlanStatus) -> str:
 
 
 def render_run(plan_status: PlanStatus) -> Iterator[str]:
-    """Yield what the latest run is doing, or why it failed."""
+    """Yield what the latest run is doing, who decided on it, and how it ended."""
     if not plan_status.number:
         yield "Approval was not requested for this plan."
         return
@@ -131,13 +128,12 @@ def render_run(plan_status: PlanStatus) -> Iterator[str]:
     if failure:
         yield f"  Cause: {escape_controls(failure)}"
 
-
-def render_decision(plan_status: PlanStatus) -> Iterator[str]:
-    """Yield who decided on the latest run, if anyone has."""
     if decision := plan_status.decision:
         verb = DECISION_VERBS[decision.decision]
         yield format_action(verb, decision.decided_by, decision.decided_at, decision.reason)
         yield f"  {describe_execution(decision.execution)}"
+    if outcome := plan_status.outcome:
+        yield f"Ended {format_time(outcome.ended_at)}. {describe_ending(outcome.ending)}"
 
 
 def _describe_status(plan_status: PlanStatus) -> str:
@@ -155,9 +151,8 @@ def _describe_status(plan_status: PlanStatus) -> str:
     return "waiting for approval"
 
 
-def render_outcome(outcome: RunOutcome) -> Iterator[str]:
-    """Yield how a run ended, the result of each resource, and the steps that remain."""
-    yield f"Ended {format_time(outcome.ended_at)}. {describe_ending(outcome.ending)}"
+def render_results(outcome: RunOutcome) -> Iterator[str]:
+    """Yield the result of each resource, and the steps that remain."""
     unverified = {entry.logical_id: entry.reason for entry in outcome.verified_resources}
     for result in outcome.results:
         yield from render_result(
@@ -172,7 +167,7 @@ def render_outcome(outcome: RunOutcome) -> Iterator[str]:
         yield from (f"  - {escape_controls(step)}" for step in outcome.follow_ups)
 
 
-def render_remaining_drift(outcome: RunOutcome) -> Iterator[str]:
+def _render_remaining_drift(outcome: RunOutcome) -> Iterator[str]:
     """Yield what the scan after a revert still found."""
     verification = outcome.verification
     if outcome.still_drifted:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -23,19 +23,26 @@ from driftwarden.reports.page_parts import TextList
 from driftwarden.reports.storage.keys import PAGES, STATUS_PAGE_KEY, build_stack_path
 
 _EXPLANATIONS: Final = {
-    EventType.OPENED: "found by a scan",
     EventType.CHANGED: "a scan found another value or severity",
-    EventType.ATTRIBUTED: "CloudTrail showed who made the edit",
-    EventType.REVERTED: "the revert was written",
     EventType.EXPIRED: "nothing was written",
 }
 """For an event without a reason."""
+_LABELS: Final = {EventType.OPENED: "found by a scan", EventType.ATTRIBUTED: "author found in CloudTrail"}
+_EDIT_EVENTS: Final = (EventType.OPENED, EventType.CHANGED, EventType.ATTRIBUTED)
+_UNSUCCESSFUL: Final = (EventType.REJECTED, EventType.CANCELLED, EventType.FAILED)
 
 
 class _Step(NamedTuple):
-    """One line of a timeline. `links` has keys of the reports bucket, by label."""
+    """One item of a timeline.
+
+    Attributes:
+        verb: What its actor did, if that is not the step itself. An edit's author did not reopen it.
+        links: Keys of the reports bucket, by label.
+    """
 
     entry: EventEntry
+    label: str
+    verb: str
     text: str
     details: list[str]
     links: dict[str, str]
@@ -63,6 +70,15 @@ class HistoryRow:
     @property
     def closed(self) -> EventEntry | None:
         return _describe(self.timeline.closed)
+
+    @property
+    def approved(self) -> EventEntry | None:
+        """The approval of the revert that ended the edit."""
+        closed = self.timeline.closed
+        for event in reversed(self.timeline.events):
+            if closed and event.event is EventType.APPROVED and event.plan_id == closed.plan_id:
+                return EventEntry([event])
+        return None
 
     @property
     def marks(self) -> list[str]:
@@ -96,9 +112,16 @@ class HistoryRow:
         remains_live = self.closed is not None and self.closed.first.remains_live
         return describe_level(self.level, is_over=self.state.is_over, remains_live=remains_live)
 
-    def is_requested(self, now: datetime) -> bool:
-        """Return whether a request to revert it has neither an outcome nor expired."""
-        return self.state is EditState.OPEN and _has_open_request(self.timeline.events, now)
+    def find_request_state(self, now: datetime) -> EventType | None:
+        """For an open edit, return `REQUESTED` while a request waits, or how the last one came to nothing."""
+        if self.state is not EditState.OPEN:
+            return None
+        steps = [event for event in self.timeline.events if event.event not in SCAN_EVENTS]
+        if _has_open_request(steps, now):
+            return EventType.REQUESTED
+        if steps and steps[-1].event in _UNSUCCESSFUL:
+            return steps[-1].event
+        return None
 
     def find_title(self, stacks: Mapping[StackId, StackView]) -> str:
         """Return the title that the status gives a live edit, or else that of the log."""
@@ -121,6 +144,15 @@ class HistoryRow:
 def list_history_rows(recent: RecentEvents) -> list[HistoryRow]:
     """Return one row for each edit. The one with the latest event is first."""
     return list(map(HistoryRow, build_timelines(sort_events(recent.events))))
+
+
+def index_requests(rows: Iterable[HistoryRow], now: datetime) -> dict[str, EventType]:
+    """Return each `HistoryRow.find_request_state`, by the ids of the findings that were requested."""
+    states = {}
+    for row in rows:
+        if state := row.find_request_state(now):
+            states |= {event.finding_id: state for event in row.timeline.events if event.event is state}
+    return states
 
 
 def render_history_page(
@@ -207,14 +239,35 @@ def _iter_steps(events: Sequence[FindingEvent], subject: EventEntry) -> Iterator
             details.insert(0, f"only {', '.join(item.path for item in entry.events)}")
         if event.event in SCAN_EVENTS and (event.finding_id, event.severity, event.title) not in titles:
             details.insert(0, f"{event.severity or 'unrated'} at that time: {entry.edit_title}")
+        label = _label_step(entry)
         text = entry.reason
         if event.event in (EventType.ACCEPTED, EventType.IGNORED):
             hidden.update(item.finding_id for item in entry.events)
         elif event.event is EventType.OPENED and event.finding_id in hidden:
+            label = "reopened"
             text = "the acceptance or rule no longer hides it"
         elif not text and not entry.is_scan_health:
             text = _EXPLANATIONS.get(event.event, "")
-        yield _Step(entry, text, details, _list_links(event))
+        yield _Step(entry, label, _select_verb(event), text, details, _list_links(event))
+
+
+def _label_step(entry: EventEntry) -> str:
+    kind = entry.first.event
+    if entry.is_request_step:
+        return f"revert {kind}"
+    if entry.is_scan_health:
+        return kind
+    return _LABELS.get(kind, kind)
+
+
+def _select_verb(event: FindingEvent) -> str:
+    if event.event is EventType.REVERTED:
+        return "requested"
+    if event.event not in _EDIT_EVENTS:
+        return ""
+    if event.is_end:
+        return "ended"
+    return "the edit was made"
 
 
 def _list_links(event: FindingEvent) -> dict[str, str]:

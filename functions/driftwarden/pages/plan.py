@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
@@ -18,20 +19,21 @@ from driftwarden.gate.messages.approval_text import (
     render_write_notes,
 )
 from driftwarden.gate.messages.fields import MARK_KEYS, build_plan_entries, list_plan_edits
+from driftwarden.gate.messages.outcome_text import DECISION_VERBS, describe_ending, render_nested_advice
 from driftwarden.gate.messages.text import render_write
 from driftwarden.gate.status_text import (
+    NO_OPEN_FINDINGS,
     describe_approvals,
-    render_decision,
-    render_origin,
-    render_outcome,
-    render_remaining_drift,
     render_request,
+    render_results,
     render_run,
 )
 from driftwarden.pages.values import ValueChange, lay_out_values
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.reports.description import Entry
+from driftwarden.remediation.text.edits import describe_remaining
+from driftwarden.reports.description import Entry, to_sentence
+from driftwarden.reports.page_parts import Row, lay_out_entry
 
 
 class State(NamedTuple):
@@ -51,7 +53,25 @@ _STATES: Final[dict[str, State]] = {
     RunStatus.REJECTED: State("Rejected"),
     RunStatus.CANCELLED: State("Cancelled"),
     RunStatus.EXPIRED: State("Expired"),
+    RunStatus.FAILED: State("Failed", "critical"),
 }
+
+
+class RunStep(NamedTuple):
+    """An item of a run's timeline. `at` is a timestamp, and `actor` is self-reported."""
+
+    label: str
+    at: str
+    actor: str | None = None
+    reason: str = ""
+
+
+class OutcomeView(NamedTuple):
+    """How a run ended. `remaining` has the edits that the scan after it still found."""
+
+    headline: str = ""
+    lines: Sequence[str] = ()
+    remaining: Sequence[Row] = ()
 
 
 class WriteView(NamedTuple):
@@ -64,13 +84,13 @@ class WriteView(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanView:
-    """A plan and its latest run. The lists of texts are lines of `revert show`.
+    """A plan and one of its runs. The lists of texts are lines of `revert show`.
 
     Attributes:
         is_open: It can be approved, rejected or cancelled.
         is_running: It is decided, and has no outcome yet.
         approvals: Says how many are missing.
-        steps: The lines about the plan, the request, the decision and the run.
+        record: The lines about the request and the run, with all ARNs.
         unchanged: The live values that the writes leave as they are.
     """
 
@@ -78,13 +98,13 @@ class PlanView:
     is_open: bool
     is_running: bool
     approvals: str
-    steps: list[list[str]]
+    steps: list[RunStep]
+    record: list[str]
     warnings: list[str]
     edits: list[tuple[Entry, list[WriteView]]]
     unchanged: list[str]
     refusals: list[str]
-    outcome: list[str]
-    remaining: list[str]
+    outcome: OutcomeView
     marks: list[str]
 
 
@@ -122,12 +142,8 @@ def lay_out_plan(status: PlanStatus) -> PlanView:
         edits.append((edit, [_lay_out_write(item, fields) for (_, item), fields in pairs]))
 
     state = status.status.lower()
-    outcome = []
-    remaining = []
     if status.outcome:
         state = status.outcome.ending
-        outcome = list(render_outcome(status.outcome))
-        remaining = list(render_remaining_drift(status.outcome))
     elif status.request:
         state = status.request.status
     resources = (*entries["resources"], *entries["removals"])
@@ -136,17 +152,45 @@ def lay_out_plan(status: PlanStatus) -> PlanView:
         is_open=state == "open",
         is_running=state == "decided",
         approvals=describe_approvals(status),
-        steps=[
-            list(render(status)) for render in (render_origin, render_request, render_decision, render_run)
-        ],
+        steps=list(_iter_steps(status)),
+        record=[*render_request(status), *render_run(status)],
         warnings=render_warnings(entries),
         edits=edits,
         unchanged=[line for entry in resources for line in render_resource_notes(entry)],
         refusals=list(render_refusals({**entries, "omitted": {}})),
-        outcome=outcome,
-        remaining=remaining,
+        outcome=_lay_out_outcome(status, state),
         marks=_list_marks(content),
     )
+
+
+def _iter_steps(status: PlanStatus) -> Iterator[RunStep]:
+    if request := status.request:
+        yield RunStep("Requested", request.requested_at, request.requested_by, request.reason)
+    if decision := status.decision:
+        yield RunStep(
+            DECISION_VERBS[decision.decision], decision.decided_at, decision.decided_by, decision.reason
+        )
+    outcome = status.outcome
+    if outcome and outcome.ending not in (RunStatus.REJECTED, RunStatus.CANCELLED):
+        yield RunStep(describe_state(outcome.ending).label, outcome.ended_at)
+
+
+def _lay_out_outcome(status: PlanStatus, state: str) -> OutcomeView:
+    outcome = status.outcome
+    if outcome is None:
+        if status.failure:
+            return OutcomeView("The run ended without an outcome.", [status.failure])
+        if state == RunStatus.EXPIRED:
+            return OutcomeView("The request expired before its deadline.", [to_sentence(NO_OPEN_FINDINGS)])
+        return OutcomeView()
+
+    lines = list(render_results(outcome))
+    if outcome.error:
+        lines.insert(0, outcome.error)
+    if outcome.nested_stacks:
+        lines += render_nested_advice(outcome.nested_stacks, outcome.stack_id).splitlines()
+    remaining = [lay_out_entry(entry, {}) for entry in describe_remaining(outcome.still_drifted)]
+    return OutcomeView(describe_ending(outcome.ending), lines, remaining)
 
 
 def _lay_out_write(item: PlanItem, fields: dict[str, Any]) -> WriteView:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -67,12 +67,13 @@ class StackView:
 
     @property
     def rating(self) -> str:
-        """The highest open severity, `unknown`, `partial` if some value was not compared, or `good`."""
+        """The highest open severity, `unknown`, `partial` if something is left out, or `good`."""
         if levels := self.levels:
             return levels[0]
         if self.scan_problem or self.row.filtered_count:
             return "unknown"
-        if self.row.gap_count:
+        hides_critical = any(row.severity is SeverityLevel.CRITICAL for row in self.row.suppressed)
+        if self.row.gap_count or hides_critical:
             return "partial"
         return GOOD
 
@@ -89,8 +90,14 @@ def list_stack_views(report: FleetReport, known: Iterable[StackView] = ()) -> li
     return views
 
 
-def lay_out_edit(edit: StackEdit, get_url: Callable[[str], str]) -> Row:
-    """Return the row of an edit. `get_url` converts a key of the reports bucket to a link, or to ""."""
+def lay_out_edit(edit: StackEdit, get_url: Callable[[str], str], requests: Mapping[str, str]) -> Row:
+    """Return the row of an edit.
+
+    Args:
+        edit: The edit.
+        get_url: Converts a key of the reports bucket to a link, or to "".
+        requests: The state of each finding's last request, such as `failed`, by its id.
+    """
     first = edit.findings[0]
     keys = filter(None, (first.report_key, edit.stack.report_key))
     url = next(filter(None, map(get_url, keys)), "")
@@ -100,6 +107,8 @@ def lay_out_edit(edit: StackEdit, get_url: Callable[[str], str]) -> Row:
         row.badge = first.status.capitalize()
     elif any(finding.request for finding in edit.findings):
         row.badge = "Revert requested"
+    elif states := [requests[finding.id] for finding in edit.findings if finding.id in requests]:
+        row.badge = f"Revert {states[0]}"
     if edit.stack.owner:
         row.footnote = f"Owner: {edit.stack.owner}"
     return row

@@ -17,7 +17,7 @@ from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
 from driftwarden.fleet.report.edits import StackEdit, describe_total, sort_edits
 from driftwarden.fleet.report.problems import list_problems
 from driftwarden.pages.chart import Chart, build_chart
-from driftwarden.pages.history import list_history_rows
+from driftwarden.pages.history import index_requests, list_history_rows
 from driftwarden.pages.stacks import StackView, lay_out_edit, list_stack_views
 from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.page_parts import TextList
@@ -90,7 +90,7 @@ def render_status_page(
     Args:
         report: The report. The page counts the edits that it has no room for.
         get_url: Converts a key of the reports bucket to a link, or to "" if there is none.
-        recent: The events for the chart. Without them, the page has none.
+        recent: The events, for the chart and the states of requests.
         is_scheduled: The page says when it is written again.
         deployment: The name for the printed commands. The default is that of the stacks' scanners.
     """
@@ -98,8 +98,12 @@ def render_status_page(
     from driftwarden.reports.html_page import render_page
 
     chart = None
+    requests = {}
     if recent:
-        chart = build_chart(list_history_rows(recent), recent, parse_timestamp(report.generated_at).date())
+        now = parse_timestamp(report.generated_at)
+        rows = list_history_rows(recent)
+        chart = build_chart(rows, recent, now.date())
+        requests = index_requests(rows, now)
     if not deployment:
         deployment = next((row.deployment for row in report.stacks if row.scanned_at), DEFAULT_DEPLOYMENT)
     stacks = list_stack_views(report)
@@ -113,7 +117,7 @@ def render_status_page(
         is_scheduled=is_scheduled,
         history_url=get_url(HISTORY_PAGE_KEY),
         get_url=get_url,
-        lay_out=partial(lay_out_edit, get_url=get_url),
+        lay_out=partial(lay_out_edit, get_url=get_url, requests=requests),
         format_command=partial(format_cli_command, deployment),
     )
 
@@ -208,7 +212,7 @@ def _iter_uncompared(report: FleetReport) -> Iterator[TextList]:
     """Yield everything else in which drift may have gone unnoticed, most important first."""
     locations = list(dict.fromkeys(item.location for item in report.unreadable))
     reasons = [f"{item.location}: {item.reason}" for item in report.unreadable]
-    yield TextList(f"{join_names(locations, 1)} (not readable)", reasons, is_urgent=True)
+    yield TextList(f"{join_names(locations, 1)} (no current result)", reasons, is_urgent=True)
 
     gaps = [f"{row.stack_id.description}: {gap}" for row in report.stacks for gap in row.list_gaps()]
     yield TextList(format_gap_count(sum(row.gap_count for row in report.stacks)), gaps)

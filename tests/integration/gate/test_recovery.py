@@ -177,7 +177,7 @@ class TestNotifications:
             "removals": False,
             "reason": "undo",
         }
-        assert "Orders: left alone: changed since approval" in response["cause"]
+        assert "Orders: left alone: changed since the plan" in response["cause"]
         assert response["outcome"] in response["cause"]
         assert "Returns" not in response["cause"]
 

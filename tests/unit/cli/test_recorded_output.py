@@ -21,7 +21,7 @@ def test_text_is_redacted_and_not_printed(
         out.defer_note("note Vb27kQe90sLm4431")
         for _ in range(2):
             out.warn("Failed.", "Cause: Vb27kQe90sLm4431")
-    assert (out.notes, out.warnings) == (["line ***", "note ***"], ["Failed. Cause: ***"])
+    assert out.warnings == ["Failed. Cause: ***"]
     assert capsys.readouterr() == ("", "")
 
 

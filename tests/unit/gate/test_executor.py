@@ -187,7 +187,7 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
 @table(
     "case, reason",
     {
-        "edited again": (Case([STEP], [EDITED_STEP]), "changed since approval: its live values changed"),
+        "edited again": (Case([STEP], [EDITED_STEP]), "changed since the plan: its live values changed"),
         "another undeclared value": (
             Case([REMOVAL], [make_removal(path="Tags.x")]),
             "its undeclared values changed",

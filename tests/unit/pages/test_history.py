@@ -10,8 +10,16 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
 from driftwarden.fleet.report.document import build_fleet_report
+from driftwarden.pages.status import render_status_page
 from driftwarden.reports.sentence import summarize_for_log
-from tests.support.findings.events import NOW, SHOP, add_event, render_history, render_hostile_history
+from tests.support.findings.events import (
+    NOW,
+    SHOP,
+    add_event,
+    load_events,
+    render_history,
+    render_hostile_history,
+)
 from tests.support.reports.fleet_reports import make_finding_row, make_row
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.reports.page_rows import list_rows
@@ -53,7 +61,7 @@ def test_empty_log_says_so(bucket: MemoryBucket) -> None:
         ("accepted", "arn:ann", "by arn:ann (reported)"),
         ("ignored", "an unknown author", "by an unknown author DelaySeconds"),
         ("opened", "ann", "by ann (reported)"),
-        ("expired", "", "revert expired : nothing was written"),
+        ("expired", "", "revert expired 2026-03-31 12:00 UTC nothing was written"),
         ("opened", "ann (role Admin)", "by ann (role Admin) (reported)"),
     ],
 )
@@ -97,6 +105,14 @@ def test_only_a_live_edit_has_the_title_of_the_status(bucket: MemoryBucket) -> N
         "Was medium DelaySeconds drifted Queue",
         "MEDIUM DelaySeconds drifted Unlisted",
     ]
+
+
+def test_stored_status_page_says_that_a_revert_failed(bucket: MemoryBucket) -> None:
+    add_event(bucket, "failed", plan_id="a")
+    stack = make_row(SHOP.name, account=SHOP.account, region=SHOP.region, source=SHOP.source)
+    stack.findings.append(make_finding_row("Queue", id=compute_finding_id(SHOP, "Queue", "DelaySeconds")))
+    page = render_status_page(build_fleet_report([stack], now=NOW), str, load_events(bucket))
+    assert "from 0 to 5 Revert failed" in list_rows(page.decode())[0]
 
 
 def test_hostile_text_is_escaped() -> None:

@@ -31,7 +31,7 @@ EVENTS: dict[str, dict[str, Any]] = {
     "unconfirmed": {"event": "reverted", "plan_id": "a", "actor": "ann", "reason": "appliedNotConfirmed"},
 }
 BOB = "Made by bob (reported)"
-ANN = "Reverted by ann (verified) reverted"
+ANN = "Revert requested by ann (verified) reverted"
 SAM = "Ended by sam (reported) ended"
 
 
@@ -63,12 +63,14 @@ def summarize(page: str) -> list[tuple[str, int]]:
         "older start": ("ended", [("Ended: it matches again ended", 1)]),
         "requested": ("opened requested", [(f"{BOB} open, revert requested", 2)]),
         "request without an outcome": ("opened overdue", [(f"{BOB} open", 2)]),
-        "rejected": ("opened requested rejected", [(f"{BOB} open", 3)]),
+        "rejected": ("opened requested rejected", [(f"{BOB} open, revert rejected", 3)]),
         "marked": ("approved", [("Its revert was approved with the warning REOPENS ACCESS open", 1)]),
         "reverted": ("opened requested reverted restored", [(f"{BOB} {ANN}", 4)]),
         "scan before the outcome": ("opened requested ended reverted", [(f"{BOB} {ANN}", 4)]),
         "scan after the outcome": ("opened reverted ended", [(f"{BOB} {ANN}", 3)]),
         "failed, then undone": ("opened failed undone", [(f"{BOB} {SAM}", 3)]),
+        "failed": ("opened requested failed changed", [("Made by eve (reported) open, revert failed", 4)]),
+        "requested again": ("opened requested rejected requested", [(f"{BOB} open, revert requested", 4)]),
         "unconfirmed": ("opened unconfirmed", [(f"{BOB} open", 2)]),
         "confirmed later": ("opened unconfirmed restored", [(f"{BOB} {ANN}", 3)]),
         "ineffective, then undone": ("opened unconfirmed undone", [(f"{BOB} {SAM}", 3)]),
@@ -92,7 +94,7 @@ def test_edit_that_returns_in_the_second_of_its_revert_is_open() -> None:
 
 def test_ended_edit_keeps_its_acceptance() -> None:
     (row,) = list_rows(render("opened accepted ended"))
-    assert 'accepted by ada (reported) : "hotfix"' in row
+    assert 'accepted 2026-03-12 12:00 UTC by ada (reported) "hotfix"' in row
 
 
 def test_findings_of_one_edit_share_a_row_until_their_states_differ() -> None:
@@ -102,9 +104,9 @@ def test_findings_of_one_edit_share_a_row_until_their_states_differ() -> None:
     add_event(bucket, "rejected", 2, finding_id="A", path="A")
     (row,) = list_rows(render_history(bucket))
     assert "3 findings" in row
-    assert "rejected by an unknown author only A" in row
+    assert "rejected 2026-03-29 12:00 UTC by an unknown author only A" in row
     add_event(bucket, "ended", 1, finding_id="C", path="C")
-    assert summarize(render_history(bucket)) == [("ended", 2), ("open", 2)]
+    assert summarize(render_history(bucket)) == [("ended", 2), ("open, revert rejected", 2)]
 
 
 @pytest.mark.parametrize(("request_id", "row_count"), [("e1", 1), ("", 2)])
@@ -138,14 +140,16 @@ def test_ended_edit_has_its_highest_severity() -> None:
 def test_edit_that_is_older_than_the_page_says_when_it_was_found() -> None:
     bucket = MemoryBucket()
     add_event(bucket, "accepted", first_seen="2025-05-06T07:08:09Z")
-    assert "2025-05-06 07:08 UTC found by a scan" in list_rows(render_history(bucket))[0]
+    assert "found by a scan 2025-05-06 07:08 UTC" in list_rows(render_history(bucket))[0]
 
 
 @pytest.mark.parametrize("code", [*sorted(set(RevertStatus) - {"reverted"}), "partiallyReverted", "stopped"])
 def test_outcome_is_shown_in_words(code: str) -> None:
     bucket = MemoryBucket()
     add_event(bucket, "failed", reason=code)
-    assert re.search(r"revert failed : (the|a) [a-z, ]+ DelaySeconds", list_rows(render_history(bucket))[0])
+    assert re.search(
+        r"revert failed \S+ \S+ UTC (the|a) [a-z, ]+ DelaySeconds", list_rows(render_history(bucket))[0]
+    )
 
 
 @table(
@@ -179,3 +183,22 @@ def test_end_whose_value_may_be_live_keeps_its_severity() -> None:
     bucket = MemoryBucket()
     add_event(bucket, "ended", remains_live=True)
     assert list_rows(render_history(bucket))[0].startswith("MEDIUM, not fixed")
+
+
+def test_author_of_an_edit_is_not_said_to_have_withdrawn_its_acceptance() -> None:
+    (row,) = list_rows(render("opened accepted opened"))
+    assert "reopened 2026-03-13 12:00 UTC the edit was made by bob" in row
+
+
+def test_late_author_of_an_end_is_not_said_to_have_made_the_edit() -> None:
+    (row,) = list_rows(render("opened ended undoer"))
+    assert "UTC ended by sam" in row
+
+
+def test_reverted_edit_names_the_approver_of_the_revert_that_ended_it() -> None:
+    bucket = MemoryBucket()
+    add_event(bucket, "approved", 3, plan_id="a", actor="kim")
+    add_event(bucket, "approved", 2, plan_id="b", actor="eve")
+    add_event(bucket, "reverted", 1, plan_id="a", actor="ann")
+    summary = "Revert requested by ann (verified) Approved by kim (verified) reverted"
+    assert summarize(render_history(bucket)) == [(summary, 3)]

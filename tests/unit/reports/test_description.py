@@ -20,6 +20,7 @@ from driftwarden.reports.description import (
     describe_edits,
     describe_reason,
     explain_once,
+    shorten_callers,
 )
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.page_parts import lay_out_entry
@@ -146,3 +147,18 @@ def test_only_a_resource_with_data_loses_it(name: str, has_data: bool) -> None:
 @pytest.mark.parametrize("rule", ["P-S3-POL-R", "P-S3-POL-W"])
 def test_closing_a_public_bucket_does_no_harm(rule: str) -> None:
     assert not can_undo_do_harm(rule, is_stricter=False)
+
+
+@pytest.mark.parametrize(
+    ("arn", "name"),
+    [
+        ("sts::111122223333:assumed-role/OnCall/ann@example.com", "ann@example.com (role OnCall)"),
+        ("sts::111122223333:assumed-role/AWSReservedSSO_Admin_0123456789abcdef/ann", "ann (role Admin)"),
+        ("sts::444455556666:assumed-role/OnCall/ann", "ann (role OnCall) of account 444455556666"),
+        ("iam::111122223333:user/root", "user root"),
+        ("iam::111122223333:root", "the root user"),
+        ("sts::111122223333:federated-user/ann", "arn:aws:sts::111122223333:federated-user/ann"),
+    ],
+)
+def test_short_name_of_a_caller_keeps_its_role_and_any_other_account(arn: str, name: str) -> None:
+    assert shorten_callers(f"by arn:aws:{arn}, today", "111122223333") == f"by {name}, today"

@@ -297,16 +297,14 @@ class _BucketStore:
                 f"Only the first {len(stored):,} of these values were accepted. {error}"
             ) from error
 
+        note = "The template is unchanged, so a deploy can overwrite the value."
         if all(item.stack.ref.is_placeholder for item in stored):
-            session.out.print_line("✓ Accepted. A new critical value of this resource still alerts.")
-        else:
-            session.out.print_line(
-                "✓ Accepted. The template is unchanged, so a deploy can overwrite the value."
-            )
+            note = "A new critical value of this resource still alerts."
+        session.out.print_line(f"✓ Accepted. {note}")
         finding_id = stored[0].id if len(stored) == 1 else "ID"
         command = format_cli_command(session.deployment.name, "accept", finding_id, "--withdraw")
         session.out.print_line(f"To withdraw it: {command}")
-        return confirm_hidden(session, stored)
+        return replace(confirm_hidden(session, stored), notes=[note])
 
     def propose_withdrawal(self, targets: Sequence[Target]) -> WithdrawalProposal:
         documents = {stack: control.load_acceptances(stack.ref) for stack, control in self.controls.items()}

@@ -27,10 +27,12 @@ class ProposalResult:
     Attributes:
         still_open: The proposal's findings that are open after the rescan, with their previewed values.
         is_rescanned: Whether all their stacks were scanned. If not, `still_open` may be incomplete.
+        notes: What to expect from now on. The session's output has them too.
     """
 
     still_open: Sequence[SelectedFinding] = ()
     is_rescanned: bool = False
+    notes: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

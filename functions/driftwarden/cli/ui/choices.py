@@ -19,6 +19,7 @@ from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import SeverityLevel, SourceKind
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.value_hashes import has_redacted_value
@@ -31,6 +32,7 @@ from driftwarden.reports.storage.s3 import ReportBucket
 
 _CONTAINMENT: Final = "It may have been changed to contain an incident. Ask its author before you undo it."
 _MASKED: Final = "Its live value is masked, and may be a secret that is in use. Ask its author first."
+_DELETED_ON_PURPOSE: Final = "If it was deleted on purpose, remove it from the template, and deploy"
 _SEPARATE: Final = "It may be from a separate edit. Check that it should be undone too."
 
 
@@ -135,6 +137,8 @@ class StoredEdit:
             choices["ignore"] = self._offer_ignore(finding)
         if self._commands.can_keep(finding) and not finding.is_masked:
             choices["keep"] = self._offer_keep()
+        elif not (finding.path or self._commands.failed_status or find_managing_tool(self.stack.row.ref)):
+            choices["keep"] = ResponseChoice(steps=[NextStep(_DELETED_ON_PURPOSE)])
         return choices
 
     @cached_property

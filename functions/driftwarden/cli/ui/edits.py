@@ -24,7 +24,9 @@ from driftwarden.cli.ui.tokens import TokenStore
 from driftwarden.core.errors import DriftwardenError, ValueChangedError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
 from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.findings.log.event import EventType
 from driftwarden.gate.seen_values import SeenValue
+from driftwarden.pages.history import HistoryRow
 from driftwarden.pages.values import list_value_changes
 from driftwarden.reports.description import describe_baseline, to_sentence
 from driftwarden.reports.display import format_location
@@ -48,17 +50,10 @@ class _Wording(NamedTuple):
     button: str
     result: str
     hides: bool
-    notes: Sequence[str] = ()
 
 
 _WORDINGS: Final = {
-    "accept": _Wording(
-        "Accept these values?",
-        "Accept",
-        "Accepted",
-        hides=True,
-        notes=["No template was changed, so a deploy can overwrite the value."],
-    ),
+    "accept": _Wording("Accept these values?", "Accept", "Accepted", hides=True),
     "ignore": _Wording("Add this ignore rule?", "Add rule", "Rule added", hides=True),
     "withdraw-acceptance": _Wording("Withdraw the acceptance?", "Withdraw", "Withdrawn", hides=False),
     "withdraw-rule": _Wording("Remove this ignore rule?", "Remove rule", "Rule removed", hides=False),
@@ -97,8 +92,22 @@ class EditPage:
             changes=list_value_changes(edit.entry),
             comparison=describe_baseline(edit.leading.details),
             timelines=timelines,
+            has_failed_revert=EventType.FAILED in map(status.requests.get, ids),
+            has_earlier_acceptance=self._has_earlier_acceptance(edit, timelines),
             others=[other for other in edit.stack.edits if other.id not in ids],
         )
+
+    def _has_earlier_acceptance(self, edit: StoredEdit, timelines: Sequence[HistoryRow]) -> bool:
+        """Return whether an open edit has an acceptance of another value that the caller could withdraw."""
+        events = {event.event for row in timelines for event in row.timeline.events}
+        if not edit.is_open or EventType.ACCEPTED not in events:
+            return False
+        try:
+            session, _ = self._workspace.open_session(DriftAction.ACCEPT)
+            (acceptance,) = propose_acceptance_withdrawal(session, [edit.leading.id]).acceptances
+        except DriftwardenError:
+            return False  # An unreadable acceptance must not keep anyone from requesting a revert.
+        return not acceptance.entry.has_expired
 
     def request_revert(self, finding_id: str) -> Response:
         edit = self._load_as_shown(finding_id)
@@ -235,7 +244,8 @@ def _hash_values(edit: StoredEdit, ids: Sequence[str]) -> dict[str, dict[str, st
 
 def _propose(session: CommandSession, edit: StoredEdit, response: str) -> Proposal:
     if response == "withdraw-acceptance":
-        return propose_acceptance_withdrawal(session, [item.id for item in edit.items])
+        accepted = [edit.leading] if edit.is_open else edit.items
+        return propose_acceptance_withdrawal(session, [item.id for item in accepted])
     if response == "withdraw-rule":
         return propose_rule_withdrawal(session, [item.id for item in edit.items])
 
@@ -277,4 +287,4 @@ def _describe_result(preview: _Preview, result: ProposalResult) -> PageMessage:
         return PageMessage("warning", "The edit is still open", [reason, *warnings])
     if not result.is_rescanned:
         return PageMessage("warning", f"{wording.result}. This page shows it after the next scan", warnings)
-    return PageMessage("good", wording.result, [*wording.notes, *warnings])
+    return PageMessage("good", wording.result, [*result.notes, *warnings])

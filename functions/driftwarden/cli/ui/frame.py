@@ -14,9 +14,13 @@ from werkzeug import Response
 
 from driftwarden.cli.ui.tokens import TokenStore
 from driftwarden.cli.ui.workspace import Workspace
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import UsageError
+from driftwarden.core.finding_ids import find_stack
+from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.formatting.timestamps import format_age, format_timestamp
 from driftwarden.pages.stacks import StackView, lay_out_edit
+from driftwarden.reports.description import shorten_callers
 from driftwarden.reports.html_page import render_page
 
 
@@ -60,10 +64,11 @@ def get_field(name: str) -> str:
 
 
 def require_reason() -> str:
-    """Return the reason in the submitted form. Raises UsageError if it is blank."""
-    if reason := get_field("reason"):
+    """Return the reason in the submitted form. Raises UsageError if it has no word."""
+    reason = get_field("reason")
+    if has_readable_text(reason):
         return reason
-    raise UsageError("Give a reason. It goes into the audit record.")
+    raise UsageError("Give a reason in words. It goes into the audit record.")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,6 +125,19 @@ class Frame:
             return "just now"
         return f"{age} ago"
 
+    def shorten_callers(self, text: str) -> str:
+        """Return a text with names instead of its callers' ARNs."""
+        return shorten_callers(text, get_arn_account(self.workspace.caller))
+
+    def find_title(self, finding_id: str) -> str:
+        """Return the title of a live finding's edit, or else the id."""
+        status = self.workspace.last_status
+        stacks = status.stacks if status else {}
+        stack_id = find_stack([finding_id], stacks)
+        if stack_id and (edit := stacks[stack_id].edits_by_id.get(finding_id)):
+            return edit.describe().title
+        return finding_id
+
     def link_here(self, **changes: object) -> str:
         """Return the URL of this page and its search, with some parameters changed."""
         parameters = {**self.search._asdict(), **changes}
@@ -154,12 +172,14 @@ class Site:
         )
         deployment = self.workspace.deployment
         get_url = deployment.reports.get_url
+        status = self.workspace.last_status
+        requests = status.requests if status else {}
         page = render_page(
             template,
             ui=frame,
             get_url=get_url,
             # In the UI, a row links only to its own page.
-            lay_out=partial(lay_out_edit, get_url=lambda _: ""),
+            lay_out=partial(lay_out_edit, get_url=lambda _: "", requests=requests),
             format_command=deployment.format_command,
             **values,
         )

@@ -47,7 +47,7 @@ class PlanPages:
 
     def show(self, plan_id: str, message: PageMessage | None = None) -> Response:
         now = datetime.now(UTC)
-        status = self._workspace.open_gate().get_plan_status(plan_id)
+        status = self._workspace.open_gate().get_plan_status(plan_id, request.args.get("run", 0, type=int))
         plan = lay_out_plan(status)
         if not plan.is_open:
             self._workspace.invalidate()  # No page may list a reverted edit as open.
@@ -55,11 +55,8 @@ class PlanPages:
             self._update_navigation()
         if plan.is_open:
             self._workspace.open_plans |= {status.plan.plan_id}
-        else:
+        elif not status.has_later_run:
             self._workspace.open_plans -= {status.plan.plan_id}
-        if not message and request.args.get("run", status.number, type=int) != status.number:
-            lines = ["This page shows the latest request. The history has the earlier ones."]
-            message = PageMessage("warning", "The same plan was requested again", lines)
         return self._site.render(
             "ui/plan.html.j2", "approvals", now, message, status=status, plan=plan, split_at_ids=split_at_ids
         )

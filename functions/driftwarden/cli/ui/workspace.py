@@ -17,12 +17,13 @@ from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import CredentialsError
 from driftwarden.core.model import StackId
+from driftwarden.findings.log.event import EventType
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
 from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.fleet.deployment.status import load_status
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.gate.client import ApprovalClient
-from driftwarden.pages.history import HistoryRow, list_history_rows
+from driftwarden.pages.history import HistoryRow, index_requests, list_history_rows
 from driftwarden.pages.stacks import StackView, list_stack_views
 from driftwarden.reports.storage.keys import EVENT_CACHE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -43,12 +44,18 @@ class LoadedHistory:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LoadedStatus:
-    """The deployment's stacks and events at one time. `stacks` is in the order of the report."""
+    """The deployment's stacks and events at one time.
+
+    Attributes:
+        stacks: In the order of the report.
+        requests: The result of `index_requests`.
+    """
 
     loaded_at: datetime
     report: FleetReport
     stacks: dict[StackId, StackView]
     history: LoadedHistory
+    requests: dict[str, EventType]
 
 
 class Workspace:
@@ -164,11 +171,13 @@ class Workspace:
         if self.last_status:
             known += self.last_status.stacks.values()
             history = self.last_status.history
+        history = _load_history(reports, now, history, self.redactor)
         return LoadedStatus(
             loaded_at=now,
             report=report,
             stacks={view.row.stack_id: view for view in list_stack_views(report, known)},
-            history=_load_history(reports, now, history, self.redactor),
+            history=history,
+            requests=index_requests(history.rows, now),
         )
 
 

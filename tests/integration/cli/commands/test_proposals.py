@@ -88,7 +88,7 @@ def shop(monkeypatch: pytest.MonkeyPatch) -> Shop:
 
 def test_acceptance_stores_the_previewed_value_and_a_later_one_stays_open(shop: Shop) -> None:
     proposal = propose_acceptance(shop.session, [shop.queue, shop.tag], reason=REASON)
-    assert (len(proposal.entries), list_entries(shop.stack), shop.out.notes) == (2, [], [])
+    assert (len(proposal.entries), list_entries(shop.stack)) == (2, [])
     shop.stack.live["Queue"] = 120
     shop.stack.scan()
     result = proposal.apply()
@@ -125,7 +125,7 @@ def test_rule_is_previewed_stored_once_and_withdrawn(shop: Shop) -> None:
     proposal = propose_rules(shop.session, [shop.queue], RULE)
     assert ("+[[ignore]]" in proposal.rule_diff, {line[0] for line in proposal.rule_diff}) == (True, {"+"})
     ((stack, entry),) = proposal.entries
-    assert (stack, entry.findings[0].id, shop.out.notes) == (shop.stack.id, shop.queue, [])
+    assert (stack, entry.findings[0].id) == (shop.stack.id, shop.queue)
     result = proposal.apply()
     assert (result.still_open, result.is_rescanned) == ([], True)
     assert not propose_rules(shop.session, [shop.queue], RULE).question

@@ -155,6 +155,7 @@ def test_deleted_resource_says_how_to_recover_it(shop: MemoryDeployment) -> None
     page = Browser().open("/").follow("the queue was deleted")
     assert page.buttons == ["Scan the stack"]
     assert "then add it back and deploy" in read_choice(page, "Revert")
+    assert "deleted on purpose" in read_choice(page, "Keep")
 
 
 def test_ended_edit_offers_no_response(shop: MemoryDeployment, finding: str) -> None:

@@ -176,6 +176,7 @@ def test_invalid_fields_are_explained(shop: MemoryDeployment, finding: str) -> N
     page = Browser().open_edit(finding)
     for button in ("Request revert", "Preview acceptance", "Preview rule"):
         assert "Give a reason" in page.press(button, reason=" \n").text
+        assert "Give a reason" in page.press(button, reason="x").text
     assert "Invalid expiry" in page.press("Preview acceptance", reason="ok", expires="2020-01-01").text
     assert "Invalid expiry" in page.press("Preview rule", reason="ok", expires="soon").text
     assert page.press("Preview rule", forged={"response": ["keep"]}).status == 400
@@ -214,7 +215,20 @@ def test_critical_edit_with_a_request_is_accepted_only_after_warnings(shop: Memo
     preview = browser.open_edit(finding).press("Preview acceptance", reason="intended")
     assert "This value is critical" in preview.text
     assert "A revert of this edit is awaiting approval" in preview.text
-    assert "1 hidden critical edit" in preview.press("Accept").follow("Overview").text
+    overview = preview.press("Accept").follow("Overview")
+    assert "1 hidden critical edit" in overview.text
+    assert not overview.document.select(".dot.good")
+
+
+def test_acceptance_of_an_earlier_value_can_be_withdrawn(shop: MemoryDeployment, finding: str) -> None:
+    accepted = Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
+    assert "a deploy can overwrite the value" in accepted.read(".message")
+    shop.drift(VisibilityTimeout=90)
+    withdrawn = accepted.reload().press("Withdraw the acceptance").press("Withdraw")
+    assert "Withdraw the acceptance" not in withdrawn.buttons
+    shop.edit_queue(VisibilityTimeout=60)
+    shop.scan()
+    assert Browser().open("/").edit_ids == [finding]
 
 
 def test_value_of_an_earlier_report_is_not_shown_as_live(shop: MemoryDeployment, finding: str) -> None:

@@ -42,7 +42,7 @@ def test_page_is_loaded_again_with_renewed_credentials(shop: MemoryDeployment, f
     expire_once(shop, "ListObjectsV2")
     page = browser.open("/")
     assert page.edit_ids == [finding]
-    assert "OnCall/botocore-session-12" in page.read(".caller")
+    assert "botocore-session-12 (role OnCall)" in page.read(".caller")
 
 
 def test_form_is_not_sent_again_by_itself(shop: MemoryDeployment, finding: str) -> None:
@@ -64,7 +64,7 @@ def test_form_survives_expired_credentials_and_is_refused_for_another_caller(
     for result in (failed, browser.open("/"), browser.open("/approvals")):
         assert (result.status, result.headline) == (503, SIGN_IN)
         assert "bucket" not in result.text
-        assert "user/ann" in result.read(".caller")
+        assert "user ann" in result.read(".caller")
 
     shop.recover()
     shop.caller = CALLER.replace("ann", "admin")

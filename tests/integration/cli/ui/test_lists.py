@@ -32,7 +32,7 @@ def test_every_page_names_the_caller_and_its_age_and_writes_nothing(
     assert kinds == {"", "stacks", "edits", "history", "approvals", "plans"}
     for page in pages:
         assert page.status == 200
-        assert f"user/ann Account {ACCOUNT}" in page.read(".caller")
+        assert f"user ann Account {ACCOUNT}" in page.read(".caller")
         assert "as of 2026-12-31 09:" in page.read(".age")
         for label in page.buttons:
             browser.send("GET", page.url, query_string=page.get_fields(label) | {"reason": ["a link"]})
@@ -173,3 +173,8 @@ def test_history_gains_new_events_in_order_and_loses_old_ones(shop: MemoryDeploy
     assert history.follow("Refresh").edit_ids == [third, second, finding]
     clock.advance(timedelta(days=32))
     assert "No events" in history.reload().text
+
+
+def test_count_of_a_severity_opens_its_edits(shop: MemoryDeployment, finding: str) -> None:
+    public = shop.drift(Policy=PUBLIC)
+    assert Browser().open("/").follow("critical").edit_ids == [public]

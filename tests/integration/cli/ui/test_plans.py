@@ -21,6 +21,7 @@ from tests.support.gate.builders import (
     make_verification,
 )
 from tests.support.gate.plans import make_refusal, make_resource
+from tests.support.gate.step_functions import RUN
 from tests.support.memory.memory_aws import ACCOUNT, CALLER
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue, build_security_group
@@ -40,8 +41,8 @@ def list_words(text: str) -> str:
 
 
 def assert_shows(page: Page, lines: list[str]) -> None:
-    """Check that the page has the words of each line of `revert show`, in order and not folded away."""
-    for folded in page.document.select("details:not([open]), [hidden]"):
+    """Check that the page has the words of each line of `revert show`, in order. Only the record folds."""
+    for folded in page.document.select("details:not([open], #record), [hidden]"):
         folded.decompose()
     shown = list_words(page.read(".content"))
     # The page has its own headings, and puts the operation on a line of its own.
@@ -56,6 +57,31 @@ def test_request_is_listed_and_linked_from_its_edit(shop: MemoryDeployment, plan
     assert plan.read("nav .badge") == "1 waiting"
     assert plan.follow("Approvals").follow("Awaiting approval").path == plan.path
     assert plan.follow("Overview").follow("Revert requested").follow("Review the requested").path == plan.path
+
+
+def test_failed_revert_shows_on_the_plan_the_overview_and_the_edit(
+    shop: MemoryDeployment, plan: Page
+) -> None:
+    shop.edit_queue(VisibilityTimeout=77)
+    plan.press(APPROVE, reason="fine")
+    shop.finish_run()
+    page = plan.reload()
+    assert page.read("article .notice.critical h2") == "The revert failed."
+    assert page.list_texts(".timeline b") == ["Requested", "Approved", "Failed"]
+    assert "After the revert" not in page.text
+    assert "from 30 to 77" in page.read(".remaining")
+    assert "The last revert failed" in page.follow("Overview").follow("Revert failed").text
+
+
+def test_cause_of_a_run_without_an_outcome_is_not_folded(shop: MemoryDeployment, plan: Page) -> None:
+    shop.gate.states.end(f"{RUN}:{shop.gate.last_plan['name']}", "ABORTED", cause="wrong stack")
+    assert "wrong stack" in plan.reload().read("article .notice")
+
+
+def test_warning_links_another_edit_by_its_title(shop: MemoryDeployment, finding: str) -> None:
+    other = shop.drift(role="dev", DelaySeconds=5)
+    plan = Browser().open_edit(finding).press("Request revert", reason="undo")
+    assert plan.follow("DelaySeconds").path == f"/edits/{other}"
 
 
 def test_short_plan_id_is_approved_with_the_complete_one(shop: MemoryDeployment, plan: Page) -> None:
@@ -93,12 +119,19 @@ def test_page_of_a_cancelled_request_cannot_decide_its_repetition(shop: MemoryDe
     shop.finish_run("cancelled")
     again = plan.follow("Overview").follow("from 30 to 60").press("Request revert", reason="now")
     assert again.path == plan.path
+    assert "wait" in again.follow("how that ended").read(".timeline")
     for button in (APPROVE, "Reject", "Cancel request"):
         refused = plan.press(button, reason="old tab")
         assert (refused.status, refused.read("main .pill")) == (409, "Awaiting approval")
         assert refused.get_fields(button)["reason"] == ["old tab"]
     assert plan.press(APPROVE, reason="old tab", forged={"number": []}).status == 409
-    assert again.follow("Approvals").follow("Cancelled").headline == "The same plan was requested again"
+    earlier = again.follow("Approvals").follow("Cancelled")
+    assert (earlier.read("main .pill"), earlier.buttons, earlier.read(".badge")) == (
+        "Cancelled",
+        [],
+        "1 waiting",
+    )
+    assert APPROVE in earlier.follow("the latest request").buttons
     assert again.press(APPROVE, reason="fine").headline == "Your approval was recorded"
 
 
@@ -117,6 +150,7 @@ def test_request_whose_edit_has_ended_cannot_be_approved(shop: MemoryDeployment,
     shop.scan()
     page = plan.reload()
     assert (page.read("main .pill"), page.buttons) == ("Expired", [])
+    assert page.read("article .notice h2") == "The request expired before its deadline."
 
 
 def test_request_whose_edit_was_accepted_no_longer_waits(finding: str, plan: Page) -> None:
@@ -197,7 +231,10 @@ def test_page_has_the_rare_parts_of_a_plan_and_its_outcome(
         "Shop~Db",
     ):
         assert part in "".join(lines)
-    assert_shows(Browser().open(f"/plans/{document.plan_id}"), lines)
+    page = Browser().open(f"/plans/{document.plan_id}")
+    assert_shows(page, lines)
+    assert "out of time" in page.read("article .notice")
+    assert not re.search("WARNING|RESTARTS|throttled", page.read("#record"))
 
 
 def test_list_of_requests_has_the_edit_and_the_mark_of_each_plan(shop: MemoryDeployment) -> None:
