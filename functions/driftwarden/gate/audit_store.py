@@ -122,8 +122,8 @@ class AuditStore:
     def get_open_findings(self, plan: PlanContent) -> dict[str, FindingDetails]:
         """Return the open findings that have the plan's live values, with their authors, by id.
 
-        A masked value is left out, because a plan has nothing that tells it from another one. Scanners write
-        the findings, so only display them.
+        The author of a masked value is only a possible one, because a plan cannot tell two such values apart.
+        Scanners write the findings, so only display them.
         """
         try:
             history = load_history(self._bucket, plan.stack_id).content
@@ -131,18 +131,16 @@ class AuditStore:
             # This must not hold up a request.
             return {}
 
-        planned: dict[tuple[str, str], str] = {
-            (name, item.path): hash_shown_value(item.live)
-            for name, item in plan.list_items()
-            if not has_masked(item.live)
-        }
+        items = {(name, str(item.path)): item for name, item in plan.list_items()}
         findings = {}
         for finding in history.open_findings:
-            value_hash = planned.get((finding.logical_id, finding.path))
-            if not (value_hash and finding.live_hash.startswith(value_hash)):
+            item = items.get((finding.logical_id, finding.path))
+            if item is None or not finding.live_hash.startswith(hash_shown_value(item.live)):
                 continue
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
             details = FindingDetails.from_finding(finding.to_finding(plan.stack_id))
+            if details.who and has_masked(item.live):
+                details = replace(details, who=replace(details.who, certainty="resource only"))
             findings[finding_id] = replace(details, id=finding_id)
         return findings
 

@@ -146,9 +146,9 @@ def test_masked_value_is_named_if_the_planner_has_no_key(
     assert f"Queue:QueuePolicy {NOT_COMPARED}" in requested.text
 
 
-def test_plan_does_not_name_the_author_of_an_earlier_masked_value(shop: MemoryDeployment) -> None:
+def test_plan_names_the_author_of_a_masked_value_only_as_possible(shop: MemoryDeployment) -> None:
     finding = shop.drift(role="ops", Policy=build_masked_policy(FIRST))
-    assert "role ops" in Browser().open_edit(finding).text
+    assert "possibly" not in Browser().open_edit(finding).text.lower()
     shop.edit_queue(Policy=build_masked_policy(SECOND))
     invoke_cli_without_capsys("revert", "request", finding, "--reason", "undo")
-    assert "role ops" not in str(shop.gate.last_plan["review"])
+    assert "About the edit: Possibly by" in Browser().open(f"/plans/{shop.gate.last_plan['planId']}").text
