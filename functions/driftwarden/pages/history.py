@@ -148,7 +148,7 @@ def list_history_rows(recent: RecentEvents) -> list[HistoryRow]:
 
 def index_requests(rows: Iterable[HistoryRow], now: datetime) -> dict[str, EventType]:
     """Return each `HistoryRow.find_request_state`, by the ids of the findings that were requested."""
-    states = {}
+    states: dict[str, EventType] = {}
     for row in rows:
         if state := row.find_request_state(now):
             states |= {event.finding_id: state for event in row.timeline.events if event.event is state}

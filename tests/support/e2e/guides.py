@@ -54,10 +54,10 @@ def answer_audit(reviewer: Person) -> None:
     page = _follow_link(reviewer, _open_page(reviewer, "pages/status.html"), "history.html")
     text = " ".join(row for row in list_rows(page) if "in Billing" in row and "DelaySeconds" in row)
     users = f"arn:aws:iam::{ACCOUNT}:user"
-    text = re.sub(r" \S+ \S+ UTC( Report| Audit record)?", "", text)
-    assert f'accepted by {users}/Responder (reported) "intended change"' in text
-    assert f'ignored by {users}/Responder (reported) "changed by another tool"' in text
-    assert re.search(rf'approved by {users}/Approver \(\w+\) "reviewed"', text)
+    text = re.sub(r" \S+ \S+ UTC", "", text)
+    assert f'accepted by {users}/Responder (reported) : "intended change"' in text
+    assert f'ignored by {users}/Responder (reported) : "changed by another tool"' in text
+    assert re.search(rf'approved by {users}/Approver \(\w+\) : "reviewed"', text)
     assert re.search(r"rejected by Ada \(reported\) .*? who started arn:\S+:execution:\S+-decide:", text)
     record = re.findall('prefix=([^"]+)">Audit record', page)[0]
     assert '"ending"' in _open_page(reviewer, unquote(record))

@@ -274,7 +274,8 @@ def test_resource_in_no_stack_can_be_accepted_but_not_reverted(empty: MemoryDepl
     assert read_choice(page, "Revert")
     assert not read_choice(page, "Keep")
     assert page.press("Scan the stack").headline == "The scan has finished"
-    assert page.press("Preview acceptance", reason="ours").press("Accept").headline == "Accepted"
+    accepted = page.press("Preview acceptance", reason="ours").press("Accept")
+    assert accepted.read(".message") == "Accepted A new critical value of this resource still alerts."
 
 
 def test_masked_value_has_a_warning_of_its_own_and_no_keep(shop: MemoryDeployment) -> None:
