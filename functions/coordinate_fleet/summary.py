@@ -47,7 +47,7 @@ from driftwarden.fleet.report.document import (
 )
 from driftwarden.fleet.report.rows import add_default_owner, describe_omitted, mark_not_scanned
 from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
-from driftwarden.reports.missing_page import render_moved_page
+from driftwarden.reports.missing_page import render_fleet_page
 from driftwarden.reports.storage.conditional import build_unreadable_error
 from driftwarden.reports.storage.keys import STATUS_PAGE_KEY, build_fleet_key, build_run_key, build_stack_path
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -135,7 +135,7 @@ def _build_report(
 
 def _store_report(bucket: ReportBucket, fleet: str, report: FleetReport) -> None:
     """Store the report, and a link to the status page where the alerts of 0.11.0 expect the fleet's page."""
-    page = render_moved_page(bucket.get_url(STATUS_PAGE_KEY))
+    page = render_fleet_page(bucket.get_url(STATUS_PAGE_KEY))
     bucket.put(build_fleet_key(fleet, "latest.json"), report.to_json_bytes())
     bucket.put(build_fleet_key(fleet, "latest.html"), page, "text/html; charset=utf-8")
 

@@ -193,6 +193,10 @@ class ApprovalExpired(GateError):
     """The approval deadline has passed."""
 
 
+class ExecutionFailedError(GateError):
+    """A request or a decision reached its state machine, but did not succeed."""
+
+
 class ValueChangedError(GateError):
     """A live value is no longer the one that the requester of a revert saw."""
 

@@ -12,9 +12,11 @@ from pathlib import PurePosixPath
 from typing import TypeVar
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackRef
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.findings.storage.store import load_history
 from driftwarden.gate import keys
@@ -32,6 +34,7 @@ from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import build_already_decided_error, validate_plan
 from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
 from driftwarden.remediation.model.hashes import compute_hash
+from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.storage.conditional import put_if_unchanged
@@ -125,17 +128,9 @@ class AuditStore:
         The author of a masked value is only a possible one, because a plan cannot tell two such values apart.
         Scanners write the findings, so only display them.
         """
-        try:
-            history = load_history(self._bucket, plan.stack_id).content
-        except PublishError:
-            # This must not hold up a request.
-            return {}
-
-        items = {(name, str(item.path)): item for name, item in plan.list_items()}
         findings = {}
-        for finding in history.open_findings:
-            item = items.get((finding.logical_id, finding.path))
-            if item is None or not finding.live_hash.startswith(hash_shown_value(item.live)):
+        for finding, item in self._pair_findings(plan):
+            if not _has_planned_value(finding, item):
                 continue
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
             details = FindingDetails.from_finding(finding.to_finding(plan.stack_id))
@@ -143,6 +138,27 @@ class AuditStore:
                 details = replace(details, who=replace(details.who, certainty="resource only"))
             findings[finding_id] = replace(details, id=finding_id)
         return findings
+
+    def list_changed_values(self, plan: PlanContent, since: str) -> list[str]:
+        """Return the `LogicalId:path` of each write whose value a scan found changed after a timestamp."""
+        return [
+            f"{finding.logical_id}:{item.path}"
+            for finding, item in self._pair_findings(plan)
+            if format_timestamp(finding.timeline.since) > since and not _has_planned_value(finding, item)
+        ]
+
+    def _pair_findings(self, plan: PlanContent) -> list[tuple[TrackedFinding, PlanItem]]:
+        try:
+            history = load_history(self._bucket, plan.stack_id).content
+        except PublishError:
+            # This must not hold up a request.
+            return []
+        items = {(name, str(item.path)): item for name, item in plan.list_items()}
+        return [
+            (finding, item)
+            for finding in history.open_findings
+            if (item := items.get((finding.logical_id, finding.path)))
+        ]
 
     def get_ended_findings(self, plan: PlanContent) -> EndedFindings:
         """Return the findings that ended since the plan was made. Without a history, none is known."""
@@ -312,3 +328,7 @@ def compute_decision_hash(decision: Decision) -> str:
 
 def _build_key_for_result(result: ResourceRevertResult) -> str:
     return keys.build_result_key(result.ref, result.plan_id, result.number, result.logical_id)
+
+
+def _has_planned_value(finding: TrackedFinding, item: PlanItem) -> bool:
+    return finding.live_hash.startswith(hash_shown_value(item.live))

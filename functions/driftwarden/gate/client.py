@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
@@ -18,11 +18,11 @@ from driftwarden.core.deployment_outputs import ADDED_GATE_FIELDS, GATE_FIELDS_O
 from driftwarden.core.errors import (
     ConfigurationError,
     DriftwardenError,
+    ExecutionFailedError,
     GateError,
     PlanMismatch,
     UnknownPlan,
     UsageError,
-    ValueChangedError,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.installation import advise_change
@@ -103,6 +103,8 @@ class PlanStatus:
     outcome: RunOutcome | None
     request: RequestSummary | None = None
     open_findings: Mapping[str, FindingDetails] = field(default_factory=dict)
+    changed_values: Sequence[str] = ()
+    """For an open request, the result of `AuditStore.list_changed_values`."""
     required_approvals: int | None = None
     """The setting `approvals` at the time of the request. None if it is unknown."""
     missing_approvals: int | None = None
@@ -162,8 +164,8 @@ class ApprovalClient:
             The planner's response, including `outcome`, `planId` and resource counts.
 
         Raises:
-            ValueChangedError: A live value differs from the one in `seenValues`.
-            GateError: The execution could not be started or did not succeed.
+            ExecutionFailedError: The planner failed or refused, as for a value that is not in `seenValues`.
+            GateError: The execution could not be started, or the deployment needs an upgrade.
         """
         execution_input = {**selection, "reason": reason, "requestedBy": self.clients.caller_arn}
         response: dict[str, Any] = self._start_and_wait(self.gate_resources.revert, execution_input)["plan"]
@@ -302,6 +304,10 @@ class ApprovalClient:
         failure = ""
         if run.get("error") or run.get("cause"):
             failure = _get_failure_cause(run)
+        request = self._summarize(run)
+        changed_values = []
+        if request and request.status == "open":
+            changed_values = audit_store.list_changed_values(plan.plan, request.requested_at)
         plan_status = PlanStatus(
             plan=plan,
             number=number,
@@ -311,7 +317,8 @@ class ApprovalClient:
             failure=failure,
             decision=audit_store.get_decision(plan_id, number),
             outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),
-            request=self._summarize(run),
+            request=request,
+            changed_values=changed_values,
             open_findings=open_findings,
             required_approvals=_get_required_approvals(run),
         )
@@ -395,12 +402,10 @@ class ApprovalClient:
     def _build_failure(
         self, arn: str, description: Mapping[str, Any], execution_input: Mapping[str, Any]
     ) -> GateError:
-        error_name = description.get("error")
-        if error_name == ValueChangedError.__name__:
-            return ValueChangedError(_get_failure_cause(description))
-        if error_name == UsageError.__name__ and self.unsupported_fields.intersection(execution_input):
+        is_invalid = description.get("error") == UsageError.__name__
+        if is_invalid and self.unsupported_fields.intersection(execution_input):
             return GateError(_OUTDATED_DEPLOYMENT)
-        return GateError(f"{_get_failure_cause(description)} (execution {arn})")
+        return ExecutionFailedError(f"{_get_failure_cause(description)} (execution {arn})")
 
     def _describe_run(self, execution: str) -> dict[str, Any]:
         """Return the response of DescribeExecution, or {} if there is no such execution."""

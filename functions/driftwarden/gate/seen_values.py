@@ -100,6 +100,7 @@ def check_seen_values(
     if changed:
         locations = escape_controls(", ".join(truncate_list(changed, _MAX_LISTED)))
         raise ValueChangedError(
-            f"The live value of {locations} is no longer the one that you saw, so no revert was requested."
+            f"The live value of {locations} is no longer the one that you saw, so no revert was requested. "
+            "Review it again after the next scan."
         )
     return not_compared

@@ -57,6 +57,7 @@ def render_plan_status(plan_status: PlanStatus) -> Iterator[str]:
     stack = escape_controls(content.stack)
     yield f"  for {stack} in {content.region}, account {content.account} ({content.source}),"
     yield from render_request(plan_status)
+    yield from render_changed_values(plan_status)
 
     # A terminal has no size limit, so no entry is omitted and no warning hidden.
     entries = build_plan_entries(content, {}, sys.maxsize)
@@ -79,6 +80,15 @@ def render_request(plan_status: PlanStatus) -> Iterator[str]:
         yield f"Deadline: {format_time(request.expires_at) or 'unknown'}"
         if request.status == "expired" and not plan_status.outcome:
             yield f"Expired: {NO_OPEN_FINDINGS}"
+
+
+def render_changed_values(plan_status: PlanStatus) -> Iterator[str]:
+    """Yield a warning if the plan's live values are outdated."""
+    if locations := escape_controls(", ".join(plan_status.changed_values)):
+        yield (
+            f"WARNING: a later scan found another value of {locations}. A revert leaves a changed resource "
+            "alone, so that needs a new request."
+        )
 
 
 def render_requests(requests: Sequence[RequestSummary]) -> Iterator[str]:

@@ -29,7 +29,6 @@ _EXPLANATIONS: Final = {
 """For an event without a reason."""
 _LABELS: Final = {EventType.OPENED: "found by a scan", EventType.ATTRIBUTED: "author found in CloudTrail"}
 _EDIT_EVENTS: Final = (EventType.OPENED, EventType.CHANGED, EventType.ATTRIBUTED)
-_UNSUCCESSFUL: Final = (EventType.REJECTED, EventType.CANCELLED, EventType.FAILED)
 
 
 class _Step(NamedTuple):
@@ -116,12 +115,9 @@ class HistoryRow:
         """For an open edit, return `REQUESTED` while a request waits, or how the last one came to nothing."""
         if self.state is not EditState.OPEN:
             return None
-        steps = [event for event in self.timeline.events if event.event not in SCAN_EVENTS]
-        if _has_open_request(steps, now):
+        if _has_open_request(self.timeline.events, now):
             return EventType.REQUESTED
-        if steps and steps[-1].event in _UNSUCCESSFUL:
-            return steps[-1].event
-        return None
+        return _find_unsuccessful_end(self.timeline.events)
 
     def find_title(self, stacks: Mapping[StackId, StackView]) -> str:
         """Return the title that the status gives a live edit, or else that of the log."""
@@ -227,6 +223,23 @@ def _has_open_request(events: Sequence[FindingEvent], now: datetime) -> bool:
         event.event is EventType.REQUESTED and event.expires > format_timestamp(now)
         for event in last_by_plan.values()
     )
+
+
+def _find_unsuccessful_end(events: Sequence[FindingEvent]) -> EventType | None:
+    """A rejection or a cancellation holds only for the requested value. Nobody has reviewed a later one."""
+    last = None
+    has_new_value = False
+    for event in events:
+        if event.event in (EventType.OPENED, EventType.CHANGED):
+            has_new_value = True
+        elif event.event is EventType.REQUESTED:
+            has_new_value = False
+        if event.event not in SCAN_EVENTS:
+            last = event.event
+    is_declined = last in (EventType.REJECTED, EventType.CANCELLED) and not has_new_value
+    if is_declined or last is EventType.FAILED:
+        return last
+    return None
 
 
 def _iter_steps(events: Sequence[FindingEvent], subject: EventEntry) -> Iterator[_Step]:

@@ -24,6 +24,7 @@ from driftwarden.gate.messages.text import render_write
 from driftwarden.gate.status_text import (
     NO_OPEN_FINDINGS,
     describe_approvals,
+    render_changed_values,
     render_request,
     render_results,
     render_run,
@@ -154,7 +155,7 @@ def lay_out_plan(status: PlanStatus) -> PlanView:
         approvals=describe_approvals(status),
         steps=list(_iter_steps(status)),
         record=[*render_request(status), *render_run(status)],
-        warnings=render_warnings(entries),
+        warnings=[*render_changed_values(status), *render_warnings(entries)],
         edits=edits,
         unchanged=[line for entry in resources for line in render_resource_notes(entry)],
         refusals=list(render_refusals({**entries, "omitted": {}})),

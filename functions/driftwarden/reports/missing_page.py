@@ -20,8 +20,8 @@ def render_missing_page(warning: str) -> bytes:
     return _render_paragraph("Page not available", escape(warning))
 
 
-def render_moved_page(status_url: str) -> bytes:
-    """Return a page with only a link to the status page."""
+def render_fleet_page(status_url: str) -> bytes:
+    """Return a fleet's `latest.html`, to which old alerts link. It has only a link to the status page."""
     link = f'<a href="{escape(status_url)}">status page</a>'
     return _render_paragraph("Page moved", f"The findings of this fleet are on the {link}.")
 

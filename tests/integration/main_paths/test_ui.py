@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import CALLER
 from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import MemoryDeployment, empty, finding, shop
 
@@ -28,5 +29,5 @@ def test_only_the_value_that_was_seen_is_accepted(shop: MemoryDeployment, findin
     page = page.press("Preview acceptance", reason="tuned")
     assert page.headline == "Review it again"
     page = page.press("Preview acceptance").press("Accept")
-    assert "Accepted by user ann" in page.text
+    assert f"Accepted by {CALLER}" in page.text
     assert page.follow("Overview").edit_ids == []

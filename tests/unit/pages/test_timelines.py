@@ -70,6 +70,8 @@ def summarize(page: str) -> list[tuple[str, int]]:
         "scan after the outcome": ("opened reverted ended", [(f"{BOB} {ANN}", 3)]),
         "failed, then undone": ("opened failed undone", [(f"{BOB} {SAM}", 3)]),
         "failed": ("opened requested failed changed", [("Made by eve (reported) open, revert failed", 4)]),
+        "changed after a rejection": ("requested rejected changed", [("Made by eve (reported) open", 3)]),
+        "changed before a rejection": ("requested changed rejected", [("Made by eve (reported) open", 3)]),
         "requested again": ("opened requested rejected requested", [(f"{BOB} open, revert requested", 4)]),
         "unconfirmed": ("opened unconfirmed", [(f"{BOB} open", 2)]),
         "confirmed later": ("opened unconfirmed restored", [(f"{BOB} {ANN}", 3)]),
@@ -106,7 +108,7 @@ def test_findings_of_one_edit_share_a_row_until_their_states_differ() -> None:
     assert "3 findings" in row
     assert "rejected 2026-03-29 12:00 UTC by an unknown author only A" in row
     add_event(bucket, "ended", 1, finding_id="C", path="C")
-    assert summarize(render_history(bucket)) == [("ended", 2), ("open, revert rejected", 2)]
+    assert summarize(render_history(bucket)) == [("ended", 2), ("open", 2)]
 
 
 @pytest.mark.parametrize(("request_id", "row_count"), [("e1", 1), ("", 2)])

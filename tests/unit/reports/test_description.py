@@ -155,10 +155,11 @@ def test_closing_a_public_bucket_does_no_harm(rule: str) -> None:
         ("sts::111122223333:assumed-role/OnCall/ann@example.com", "ann@example.com (role OnCall)"),
         ("sts::111122223333:assumed-role/AWSReservedSSO_Admin_0123456789abcdef/ann", "ann (role Admin)"),
         ("sts::444455556666:assumed-role/OnCall/ann", "ann (role OnCall) of account 444455556666"),
+        ("sts::111122223333:assumed-role/OnCall/ann-", "ann- (role OnCall)"),
         ("iam::111122223333:user/root", "user root"),
         ("iam::111122223333:root", "the root user"),
         ("sts::111122223333:federated-user/ann", "arn:aws:sts::111122223333:federated-user/ann"),
     ],
 )
 def test_short_name_of_a_caller_keeps_its_role_and_any_other_account(arn: str, name: str) -> None:
-    assert shorten_callers(f"by arn:aws:{arn}, today", "111122223333") == f"by {name}, today"
+    assert shorten_callers(f"by arn:aws:{arn} today", "111122223333") == f"by {name} today"

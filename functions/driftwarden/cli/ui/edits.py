@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from flask import request
 from werkzeug import Response
 
-from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.responses.accept import propose_acceptance, propose_acceptance_withdrawal
@@ -21,9 +21,9 @@ from driftwarden.cli.ui.choices import ResponseChoice, StoredEdit, identify_valu
 from driftwarden.cli.ui.failures import OutdatedPageError, UnknownTargetError
 from driftwarden.cli.ui.frame import PageMessage, Site, get_field, require_reason
 from driftwarden.cli.ui.tokens import TokenStore
-from driftwarden.core.errors import DriftwardenError, ValueChangedError
+from driftwarden.core.errors import DriftwardenError, ExecutionFailedError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.model import SeverityLevel
 from driftwarden.findings.log.event import EventType
 from driftwarden.gate.seen_values import SeenValue
 from driftwarden.pages.history import HistoryRow
@@ -36,10 +36,6 @@ _CHANGED: Final = (
 )
 _NOT_COMPARED: Final = (
     "It is masked or was not fully read, and could not be compared. Cancel the request if you are not sure."
-)
-_NOT_SCANNED: Final = (
-    "This page may still show the old value. Reload it after the next scan, or ask someone with the "
-    "responder policy to scan the stack."
 )
 
 
@@ -116,8 +112,13 @@ class EditPage:
         selection = {"findings": ids, "seenValues": _hash_values(edit, ids)}
         try:
             response = self._workspace.open_gate().request(selection, reason)
-        except ValueChangedError as error:
-            raise OutdatedPageError(f"{error} {self._rescan(edit.leading.stack)}") from error
+        except ExecutionFailedError:
+            # The planner has read the live values, which the page lacks until a scan stores them.
+            with suppress(DriftwardenError):  # A requester may not be allowed to scan.
+                scan_stack(self._workspace.open_session()[0], edit.leading.stack)
+            if not self._load_as_shown(finding_id).is_open:
+                raise OutdatedPageError(_CHANGED) from None
+            raise
 
         skipped = list(map(self._workspace.redactor.sanitize_text, response["skipped"]))
         message = PageMessage(
@@ -133,19 +134,6 @@ class EditPage:
         if warnings:
             message = PageMessage("warning", message.title, [*warnings, *message.lines])
         return self._site.redirect(f"/plans/{response['planId']}", message)
-
-    def _rescan(self, stack: StackId) -> str:
-        """Try to scan a stack, and return sentences that say whether the page has the new values."""
-        session, _ = self._workspace.open_session()
-        try:
-            problem = scan_stack(session, stack)
-        except DriftwardenError as error:
-            if not is_denied(error):
-                raise
-            problem = "You may not start a scan."
-        if problem:
-            return f"{to_sentence(problem)} {_NOT_SCANNED}"
-        return "The stack was scanned again, and this page shows the result."
 
     def respond(self, finding_id: str) -> Response:
         """Handle each step of a response that has a preview. The preview repeats the form's fields."""

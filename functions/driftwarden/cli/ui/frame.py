@@ -16,9 +16,9 @@ from driftwarden.cli.ui.tokens import TokenStore
 from driftwarden.cli.ui.workspace import Workspace
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import UsageError
-from driftwarden.core.finding_ids import find_stack
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.formatting.timestamps import format_age, format_timestamp
+from driftwarden.findings.log.description import quote_name
 from driftwarden.pages.stacks import StackView, lay_out_edit
 from driftwarden.reports.description import shorten_callers
 from driftwarden.reports.html_page import render_page
@@ -129,15 +129,6 @@ class Frame:
         """Return a text with names instead of its callers' ARNs."""
         return shorten_callers(text, get_arn_account(self.workspace.caller))
 
-    def find_title(self, finding_id: str) -> str:
-        """Return the title of a live finding's edit, or else the id."""
-        status = self.workspace.last_status
-        stacks = status.stacks if status else {}
-        stack_id = find_stack([finding_id], stacks)
-        if stack_id and (edit := stacks[stack_id].edits_by_id.get(finding_id)):
-            return edit.describe().title
-        return finding_id
-
     def link_here(self, **changes: object) -> str:
         """Return the URL of this page and its search, with some parameters changed."""
         parameters = {**self.search._asdict(), **changes}
@@ -178,6 +169,7 @@ class Site:
             template,
             ui=frame,
             get_url=get_url,
+            quote_name=quote_name,
             # In the UI, a row links only to its own page.
             lay_out=partial(lay_out_edit, get_url=lambda _: "", requests=requests),
             format_command=deployment.format_command,

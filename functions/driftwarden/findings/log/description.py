@@ -121,9 +121,9 @@ class EventEntry:
         if not name or event.event is EventType.FAILED:
             return Actor()
         if event.author and event.certainty:
-            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {_quote_name(event.author)}", "reported")
+            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {quote_name(event.author)}", "reported")
         if event.event in SCAN_EVENTS or event.actor.endswith(SELF_REPORTED):
-            return Actor(f"by {_quote_name(name)}", "reported")
+            return Actor(f"by {quote_name(name)}", "reported")
         return Actor(f"by {name}", "verified")
 
     @property
@@ -197,7 +197,7 @@ def describe_execution(arn: str) -> str:
     return escape_controls(f"CloudTrail shows who started {arn}")
 
 
-def _quote_name(name: str) -> str:
+def quote_name(name: str) -> str:
     """Quote a name such as `ann (verified)`, whose end would read as our own statement."""
     if _PLAIN_NAME.fullmatch(name):
         return name

@@ -224,7 +224,10 @@ def test_acceptance_of_an_earlier_value_can_be_withdrawn(shop: MemoryDeployment,
     accepted = Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
     assert "a deploy can overwrite the value" in accepted.read(".message")
     shop.drift(VisibilityTimeout=90)
-    withdrawn = accepted.reload().press("Withdraw the acceptance").press("Withdraw")
+    preview = accepted.reload().press("Withdraw the acceptance")
+    assert "by user ann (self-reported): tuned" in preview.text
+    assert preview.read(".values") == ""
+    withdrawn = preview.press("Withdraw")
     assert "Withdraw the acceptance" not in withdrawn.buttons
     shop.edit_queue(VisibilityTimeout=60)
     shop.scan()

@@ -78,10 +78,27 @@ def test_cause_of_a_run_without_an_outcome_is_not_folded(shop: MemoryDeployment,
     assert "wrong stack" in plan.reload().read("article .notice")
 
 
-def test_warning_links_another_edit_by_its_title(shop: MemoryDeployment, finding: str) -> None:
-    other = shop.drift(role="dev", DelaySeconds=5)
+def test_open_plan_warns_of_a_value_that_a_later_scan_found(shop: MemoryDeployment, plan: Page) -> None:
+    warning = "another value of Queue:VisibilityTimeout"
+    shop.drift(VisibilityTimeout=77)
+    assert warning in plan.reload().read("article .warning")
+    assert warning in invoke_cli_without_capsys("revert", "show", shop.gate.last_plan["planId"]).out
+    shop.edit_queue(VisibilityTimeout=60)
+    shop.scan()
+    assert warning not in plan.reload().text
+
+
+def test_plan_that_is_newer_than_the_last_scan_is_not_outdated(shop: MemoryDeployment, finding: str) -> None:
+    shop.edit_queue(VisibilityTimeout=77)
+    invoke_cli_without_capsys("revert", "request", finding, "--reason", "undo")
+    assert "another value" not in Browser().open(f"/plans/{shop.gate.last_plan['planId']}").text
+
+
+def test_requester_cannot_call_their_own_name_verified(shop: MemoryDeployment, finding: str) -> None:
+    shop.caller += " (verified)"
     plan = Browser().open_edit(finding).press("Request revert", reason="undo")
-    assert plan.follow("DelaySeconds").path == f"/edits/{other}"
+    for text in (plan.read("article"), plan.read(".timeline"), plan.follow("Approvals").text):
+        assert 'by "user ann (verified)" (self-reported)' in text
 
 
 def test_short_plan_id_is_approved_with_the_complete_one(shop: MemoryDeployment, plan: Page) -> None:

@@ -84,8 +84,8 @@ def test_changed_value_is_refused_without_a_scan(shop: MemoryDeployment, finding
     shop.fail_with(build_client_error(code), "Invoke")
     shop.edit_queue(VisibilityTimeout=77)
     refused = request_revert(finding)
-    assert_refused(shop, refused)
-    assert "Reload it after the next scan" in refused.text
+    assert (refused.status, shop.gate.last_plan) == (409, {})
+    assert "Review it again after the next scan" in refused.text
     assert refused.get_fields("Request revert")["reason"] == ["undo"]
 
 
