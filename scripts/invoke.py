@@ -40,8 +40,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from driftwarden.core.installation import advise_change
-from driftwarden.core.model import StackId
-from driftwarden.core.stacks import list_lineage
+from driftwarden.core.stacks import StackId, list_lineage
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors
 from driftwarden.fleet.deployment.scanners import find_stack_scanner

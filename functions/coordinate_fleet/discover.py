@@ -34,9 +34,10 @@ from driftwarden.core.formatting.timestamps import (
     normalize_time,
     parse_timestamp,
 )
-from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.discovery.comparison import InventoryChanges, refresh_inventory

@@ -9,7 +9,7 @@ from typing import Final
 from aws_lambda_powertools.metrics import Metrics, MetricUnit
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.report.document import GOOD, FleetReport
 from runtime.metrics import NAMESPACE
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.fleet.discovery.sources import StateSource
 
 

@@ -7,7 +7,8 @@ from datetime import datetime
 from typing import Final
 
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.comparison import InventoryChanges

@@ -12,7 +12,8 @@ from typing import Final
 
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.health.outage import list_outage_stacks
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.fleet.discovery.alert_state import AlertState

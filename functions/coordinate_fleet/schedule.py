@@ -18,7 +18,8 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, get_current_time, is_before
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.authors.waiting import has_postponed_lookup
 from driftwarden.findings.health.outage import index_recoveries
 from driftwarden.findings.model.history import FindingHistory

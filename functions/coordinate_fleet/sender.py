@@ -17,7 +17,7 @@ from typing import Final, TypeVar
 from coordinate_fleet.event import FleetEnvironment
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.health.outage import OutageTracker, StackHealth, list_outage_stacks
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident
@@ -34,11 +34,7 @@ from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import (
-    RULE_FILE_FACTS,
-    STATUS_PAGE_KEY,
-    build_stack_path,
-)
+from driftwarden.reports.storage.keys import RULE_FILE_FACTS, STATUS_PAGE_KEY, build_stack_path
 from runtime.function import log_error, logger
 from runtime.metrics import report_missing_subscriber
 

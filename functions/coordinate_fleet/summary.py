@@ -34,7 +34,7 @@ from driftwarden.core.formatting.timestamps import (
     parse_timestamp,
 )
 from driftwarden.core.installation import advise_change
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.discovery.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.discovery.inventory import FleetMember, MemberAccounts, StackInventory
 from driftwarden.fleet.report.collect import load_fleet_rows

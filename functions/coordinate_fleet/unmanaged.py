@@ -23,8 +23,8 @@ from driftwarden.core.formatting.timestamps import (
     shift_timestamp,
     subtract_windows,
 )
-from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import find_exclusion
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.model.history import FindingHistory
@@ -35,7 +35,7 @@ from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.event_sources import get_event_region
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from driftwarden.unmanaged.watchlist import (
     REVISION,
     WATCHED_TYPES,

@@ -18,7 +18,8 @@ from driftwarden.core.errors import DriftwardenError, GateError, UsageError
 from driftwarden.core.formatting.names import format_untrusted, truncate_list
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackId, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_history, load_valid_history
 from driftwarden.gate.documents import Verification, VerificationStatus, shorten_id
 from driftwarden.gate.execution_verifier import VERIFY_STATE
@@ -46,7 +47,7 @@ from driftwarden.remediation.plan.partners import HistoryLoader, complete_reques
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
 from driftwarden.scan.evaluate.skipped_ids import list_skipped_ids
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets import LiveResolver
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step

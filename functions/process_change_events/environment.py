@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field, Json
 
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.stacks import StackId, StackRef
 from runtime.environment import FunctionEnvironment
 from runtime.settings_layer import read_settings_layer
 

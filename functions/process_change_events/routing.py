@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.discovery.inventory import build_scan_request
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, parse_stack_key
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, parse_resource_index

@@ -9,7 +9,7 @@ from typing import Any, Final
 from pydantic import ConfigDict, Field, model_validator
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import (
     SCHEMA_VERSION,

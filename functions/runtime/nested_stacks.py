@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.state.source import StackSource
 from runtime.function import logger
 

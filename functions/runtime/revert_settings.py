@@ -20,8 +20,8 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.installation import READER_ROLE_NAME, advise_change
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE
 from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME, is_protected, list_parents
 from driftwarden.fleet.discovery.sources import FleetDefinition

@@ -16,7 +16,8 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.faults import ROLE_FAULT
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.health.storage import StorageErrors
 from driftwarden.findings.tracking.evidence import ScanInputs
 from driftwarden.fleet.discovery.owners import get_owner_from_tag

@@ -15,7 +15,7 @@ from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from driftwarden.core.errors import PublishError, StateNotFound
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.findings.storage.store import load_history
 from driftwarden.state.schema import RESOURCES_MAP
 from driftwarden.state.source import StackSource

@@ -18,7 +18,7 @@ from typing import Any, Final
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, has_elapsed
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.authors.waiting import awaits_author
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory

@@ -16,9 +16,10 @@ from typing import Final
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.errors import NestedStateNotFound, PublishError, StateError, StateNotFound
 from driftwarden.core.findings import NO_FINDINGS_POLICY, StackReport
-from driftwarden.core.model import StackRef, StackState, StateOrigin
+from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.rules.rule_file import RuleFile
+from driftwarden.core.stacks import StackRef, StateOrigin
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.health.storage import INDEX, LOCK, Storage
 from driftwarden.reports.document import Notice

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.exit_codes import combine_exit_codes
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.outcome import DeliveryOutcome
 from driftwarden.notifications.updates import has_due_topic_updates, list_topic_news

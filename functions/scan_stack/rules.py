@@ -7,9 +7,9 @@ from datetime import UTC, datetime
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.rule_file import RuleFile
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.notices.trusted_accounts import build_trust_notices
 from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts

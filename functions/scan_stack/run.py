@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError, PublishError
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.storage.scan_lease import (

@@ -10,7 +10,8 @@ from typing import Final, NamedTuple, TypeVar
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import TrackedFinding

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import NoSubscriber, PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest

@@ -9,7 +9,7 @@ from typing import Final
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.objects import list_log
 from driftwarden.fleet.deployment.status import StatusScope, collect_status
 from driftwarden.fleet.report.collect import StoredResults, check_age

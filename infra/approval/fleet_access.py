@@ -10,7 +10,7 @@ from constructs import Construct
 from driftwarden.core.installation import READER_ROLE_NAME
 from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
 
-from ..config.models import ScheduledFleet
+from ..config.tables import ScheduledFleet
 from ..iam.fleet_reader import grant_account_read, list_local_bucket_arns
 from ..iam.nag import suppress_wildcard_arns
 from ..iam.organization import MEMBER_ROLE_JUSTIFICATION, allow_member_role, get_member_role_arn

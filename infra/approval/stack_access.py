@@ -8,7 +8,8 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from ..config.models import DeploymentConfig, WatchedStack
+from ..config.models import DeploymentConfig
+from ..config.tables import WatchedStack
 from ..iam import approval as approval_iam
 from ..iam.assets import grant_stack_asset_reads
 from ..iam.cloudformation import ALL_STACKS_ARN

@@ -8,10 +8,12 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from pydantic.alias_generators import to_camel
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 
 from ..assets.settings_layer import add_settings
-from ..config.models import DeploymentConfig, DeploymentDefaults, ScheduledFleet, WatchedStack
+from ..config.defaults import DeploymentDefaults
+from ..config.models import DeploymentConfig
+from ..config.tables import ScheduledFleet, WatchedStack
 from ..iam.cloudformation import ANY_STACK, grant_control_read, grant_control_writes
 from ..iam.organization import grant_organization_role
 from ..iam.revert import describe_grants

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from ..config.models import WatchedStack
+from ..config.tables import WatchedStack
 from ..iam import revert as revert_iam
 from ..iam.nag import suppress_all_resources, suppress_wildcard_arns
 from ..iam.reads import deny_parameter_decryption

@@ -9,7 +9,8 @@ from typing import Final
 
 from driftwarden.fleet.deployment.lookup import INITIAL_SCANNER_STACKS
 
-from .models import DeploymentConfig, WatchedStack
+from .models import DeploymentConfig
+from .tables import WatchedStack
 
 MAX_SCANNERS_PER_STACK: Final = 48
 """CloudFormation allows 500 resources in a stack. A scanner with a secret has 10, and some are shared."""

@@ -19,8 +19,6 @@ from driftwarden.fleet.deployment.lookup import has_own_name
 from .defaults import DeploymentDefaults
 from .tables import ScheduledFleet, StackTable, WatchedStack
 
-__all__ = ["DeploymentConfig", "DeploymentDefaults", "ScheduledFleet", "WatchedStack", "load_config"]
-
 
 def _apply_defaults(table: StackTable, info: ValidationInfo) -> StackTable:
     # Invalid defaults are absent, and have their own error.

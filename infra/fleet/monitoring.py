@@ -12,7 +12,7 @@ from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
 from ..config.cron import compute_max_interval
-from ..config.models import ScheduledFleet
+from ..config.tables import ScheduledFleet
 from ..scanner.monitoring import (
     compute_evaluation_periods,
     create_failure_alarm,

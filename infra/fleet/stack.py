@@ -13,12 +13,13 @@ from constructs import Construct
 
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.installation import READER_ROLE_NAME
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.fleet.deployment.lookup import FleetScanTarget
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name
-from ..config.models import DeploymentConfig, ScheduledFleet
+from ..config.models import DeploymentConfig
+from ..config.tables import ScheduledFleet
 from ..iam.cloudformation import ANY_STACK, allow_own_environment_reads, grant_control_read
 from ..iam.fleet_reader import grant_account_read, grant_security_hub_import, list_local_bucket_arns
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns

@@ -8,11 +8,11 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.reports.storage.keys import LATEST
 
-from ..config.models import DeploymentDefaults, WatchedStack
-from ..config.tables import StackTable
+from ..config.defaults import DeploymentDefaults
+from ..config.tables import StackTable, WatchedStack
 from .cloudformation import get_state_unconfirmed_arn
 from .principals import allow_key_use
 from .reads import allow_update_reads, deny_parameter_decryption

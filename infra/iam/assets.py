@@ -10,7 +10,7 @@ from aws_cdk import aws_iam as iam
 from driftwarden.remediation.permissions.actions import ASSET_READS, list_s3_properties
 
 from ..config.grants import ReadGrants
-from ..config.models import WatchedStack
+from ..config.tables import WatchedStack
 from .nag import suppress_wildcard_arns
 from .reads import get_resource_types
 

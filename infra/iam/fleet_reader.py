@@ -13,7 +13,7 @@ from driftwarden.remediation.permissions.actions import list_default_types, list
 from driftwarden.state.keys import StateKeys
 
 from ..config.grants import ReadGrants
-from ..config.models import ScheduledFleet
+from ..config.tables import ScheduledFleet
 from .assets import grant_asset_reads
 from .cloudformation import ALL_STACKS_ARN, allow_rule_version_reads, allow_stack_reads
 from .nag import suppress_all_resources, suppress_wildcard_arns
@@ -24,10 +24,7 @@ from .reads import (
     list_default_actions,
     suppress_secret_patterns,
 )
-from .scanner import (
-    ATTRIBUTION_JUSTIFICATION,
-    get_security_hub_product_arn,
-)
+from .scanner import ATTRIBUTION_JUSTIFICATION, get_security_hub_product_arn
 
 DECRYPT_JUSTIFICATION: Final = {
     "DecryptState": "The state bucket's key is not known in advance. "

@@ -35,7 +35,7 @@ from driftwarden.secrets.resolve.fetch import (
 )
 
 from ..config.grants import ReadGrants
-from ..config.models import WatchedStack
+from ..config.tables import WatchedStack
 from .customer_data import DENIED_ACTIONS
 from .nag import suppress_all_resources, suppress_wildcard_arns
 from .regions import build_region_condition, get_global_regions

@@ -12,13 +12,10 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.permission_check import RevertGrants
-from driftwarden.remediation.permissions.actions import (
-    MULTI_REGION_TYPES,
-    list_write_actions,
-)
+from driftwarden.remediation.permissions.actions import MULTI_REGION_TYPES, list_write_actions
 from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
 
 from ..config.tables import ScheduledFleet, StackTable, WatchedStack

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix
 from driftwarden.reports.storage.keys import (
     DIGEST_QUEUE,
@@ -27,7 +27,8 @@ from driftwarden.reports.storage.keys import (
 )
 from driftwarden.state.keys import ControlKeys, StateKeys
 
-from ..config.models import DeploymentDefaults, WatchedStack
+from ..config.defaults import DeploymentDefaults
+from ..config.tables import WatchedStack
 from .cloudformation import allow_rule_version_reads, allow_stack_reads
 from .principals import allow_key_use
 from .reads import build_resource_read_statements

@@ -11,7 +11,7 @@ from aws_cdk import aws_lambda as lambda_
 from constructs import Construct
 
 from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, SCANNER_ALIAS, VIEWER_OUTPUT
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.reports.storage.keys import (
     ACCOUNTS,
     EVENTS,
@@ -25,7 +25,7 @@ from driftwarden.reports.storage.keys import (
 )
 from driftwarden.state.keys import ControlKeys, StateKeys
 
-from ..config.models import ScheduledFleet, WatchedStack
+from ..config.tables import ScheduledFleet, WatchedStack
 from .cloudformation import ANY_STACK
 from .nag import suppress_all_resources, suppress_wildcard_arns
 from .names import build_name_pattern

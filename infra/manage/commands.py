@@ -23,7 +23,7 @@ from botocore.exceptions import WaiterError
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.deployment.lookup import (
     MEMBER_STACK,
     Deployment,

@@ -8,8 +8,8 @@ from typing import Final
 from driftwarden.core.formatting.names import join_names
 from driftwarden.remediation.permissions.write_permissions import PASS_ROLE, list_revert_role_actions
 
-from ..config.models import DeploymentConfig, WatchedStack
-from ..config.tables import StackTable
+from ..config.models import DeploymentConfig
+from ..config.tables import StackTable, WatchedStack
 
 _MAX_NAMES: Final = 5
 _IAM_READS: Final = ("iam:Get", "iam:List")

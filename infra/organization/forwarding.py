@@ -10,7 +10,7 @@ from aws_cdk import aws_iam as iam
 
 from driftwarden.fleet.deployment.lookup import MEMBER_STACK
 
-from ..config.models import DeploymentDefaults
+from ..config.defaults import DeploymentDefaults
 from ..iam.organization import FORWARDER_ROLE_PREFIX, FORWARDING_RULE
 from ..iam.principals import create_service_principal
 from ..iam.scanner import get_changes_queue_name

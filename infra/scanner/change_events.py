@@ -17,16 +17,11 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
 
 from ..assets.settings_layer import add_settings
-from ..config.models import ScheduledFleet, WatchedStack
+from ..config.tables import ScheduledFleet, WatchedStack
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from ..iam.organization import FORWARDER_ROLE_PREFIX, get_member_role_arn
 from ..iam.principals import allow_key_use
-from ..iam.scanner import (
-    NESTED_STACK_JUSTIFICATION,
-    get_changes_queue_name,
-    get_event_bus_arn,
-    get_queue_arn,
-)
+from ..iam.scanner import NESTED_STACK_JUSTIFICATION, get_changes_queue_name, get_event_bus_arn, get_queue_arn
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction
 from ..shared.logical_ids import allocate_logical_id, override_logical_id

@@ -27,7 +27,7 @@ from driftwarden.reports.storage.keys import (
 
 from ..assets.settings_layer import add_settings
 from ..config.common import CommonSettings
-from ..config.models import ScheduledFleet, WatchedStack
+from ..config.tables import ScheduledFleet, WatchedStack
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from ..iam.scanner import (
     ALERT_ACTIONS,

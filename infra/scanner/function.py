@@ -15,18 +15,13 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.fleet.deployment.lookup import has_own_name
 
-from ..config.models import WatchedStack
+from ..config.tables import WatchedStack
 from ..iam.assets import grant_stack_asset_reads
 from ..iam.cloudformation import ALL_STACKS_ARN, allow_own_environment_reads, grant_control_read
-from ..iam.nag import (
-    XRAY_JUSTIFICATION,
-    suppress_all_resources,
-    suppress_findings,
-    suppress_wildcard_arns,
-)
+from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_findings, suppress_wildcard_arns
 from ..iam.principals import create_service_principal
 from ..iam.reads import READ_JUSTIFICATIONS, deny_parameter_decryption, suppress_secret_patterns
 from ..iam.scanner import (
@@ -51,11 +46,7 @@ from ..iam.scanner import (
 )
 from ..iam.users import create_manual_alias
 from ..shared.context import METRICS_NAMESPACE, FunctionResources
-from ..shared.function import (
-    create_log_group,
-    grant_log_write,
-    suppress_redundant_dependency_lint,
-)
+from ..shared.function import create_log_group, grant_log_write, suppress_redundant_dependency_lint
 from ..shared.logical_ids import allocate_logical_id, override_logical_id
 
 

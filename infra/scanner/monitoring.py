@@ -13,7 +13,8 @@ from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from ..config.models import DeploymentDefaults, WatchedStack
+from ..config.defaults import DeploymentDefaults
+from ..config.tables import WatchedStack
 from ..shared.context import METRICS_NAMESPACE
 from .function import ScannerFunction
 from .schedule import compute_scan_interval

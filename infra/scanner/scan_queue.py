@@ -8,7 +8,7 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
-from ..config.models import DeploymentDefaults
+from ..config.defaults import DeploymentDefaults
 from ..iam.nag import suppress_findings
 from ..shared.context import FunctionResources
 from ..shared.function import HandlerFunction

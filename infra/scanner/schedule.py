@@ -18,7 +18,7 @@ from driftwarden.fleet.deployment.lookup import ScanTarget, StackScanTarget
 
 from ..config.common import CommonSettings
 from ..config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval
-from ..config.models import WatchedStack
+from ..config.tables import WatchedStack
 from ..iam.principals import allow_key_use, create_service_principal
 from ..iam.scanner import get_stack_id, get_state_bucket_name
 from ..shared.context import DeploymentResources

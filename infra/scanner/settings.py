@@ -10,7 +10,8 @@ from aws_cdk import aws_lambda as lambda_
 from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR, ScannerSettings
 
 from ..assets.settings_layer import add_settings
-from ..config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+from ..config.defaults import DeploymentDefaults
+from ..config.tables import ScheduledFleet, WatchedStack
 from ..iam.scanner import (
     get_alerts_queue_name,
     get_changes_queue_name,

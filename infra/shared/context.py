@@ -15,7 +15,7 @@ from aws_cdk import aws_sqs as sqs
 from driftwarden.core.installation import DEPLOYED_ENV_VAR, HAS_SECRETS_ENV_VAR
 
 from ..assets.bundling import BuildTarget
-from ..config.models import DeploymentDefaults
+from ..config.defaults import DeploymentDefaults
 from ..iam.users import UserPolicies
 
 METRICS_NAMESPACE = "Driftwarden"

@@ -13,7 +13,7 @@ from constructs import Construct, IConstruct
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
 
 from ..assets.bundling import DependencyBundler, SourceBundler, create_code_asset
-from ..config.models import DeploymentDefaults
+from ..config.defaults import DeploymentDefaults
 from ..iam.nag import suppress_findings
 from .context import DeploymentResources, FunctionResources
 

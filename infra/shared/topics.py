@@ -14,7 +14,7 @@ from constructs import Construct
 
 from driftwarden.notifications.sinks.sns import get_owner_topic_name, get_owner_topic_prefix
 
-from ..config.models import DeploymentDefaults
+from ..config.defaults import DeploymentDefaults
 from ..iam.scanner import get_chat_topic_name
 
 

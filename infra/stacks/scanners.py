@@ -8,7 +8,8 @@ import aws_cdk as cdk
 from constructs import Construct
 
 from ..config.layout import get_scanner_stack_name
-from ..config.models import DeploymentConfig, WatchedStack
+from ..config.models import DeploymentConfig
+from ..config.tables import WatchedStack
 from ..iam.reads import create_shared_read_policies, uses_default_read_policy
 from ..scanner.function import ScannerFunction
 from ..scanner.monitoring import ScannerAlarms

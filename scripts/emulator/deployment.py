@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.reports.storage.keys import build_latest_key
 from scripts.emulator.assembly import install, pack
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator

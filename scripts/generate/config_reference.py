@@ -10,7 +10,8 @@ from typing import Any, Final
 from pydantic import BaseModel
 
 from infra.config.common import CommonSettings
-from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+from infra.config.defaults import DeploymentDefaults
+from infra.config.tables import ScheduledFleet, WatchedStack
 
 TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/configuration.md"
 INTRODUCTION: Final = """\

@@ -16,7 +16,9 @@ from typing import Any, Final, NamedTuple
 
 from botocore.loaders import Loader
 
-from driftwarden.resources.schema import SchemaPath, TypeSchema, get_schema, list_known_types, store
+from driftwarden.resources.schema import store
+from driftwarden.resources.schema.store import get_schema, list_known_types
+from driftwarden.resources.schema.types import SchemaPath, TypeSchema
 
 TARGET: Final = Path(store.__file__).with_name("editable.json")
 

@@ -17,7 +17,8 @@ import pytest
 
 from driftwarden.core.model import LiveResource
 from driftwarden.resources import registry
-from driftwarden.resources.schema import SchemaPath, Shape, get_schema, list_unread_paths
+from driftwarden.resources.schema.store import get_schema, list_unread_paths
+from driftwarden.resources.schema.types import SchemaPath, Shape
 from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.schema_history import UNREAD_FILE, is_below, list_returned_paths, render_unread_fields
 from scripts.generate.service_models import build_random_response

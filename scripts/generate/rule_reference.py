@@ -11,7 +11,7 @@ from driftwarden.compare.severity.catalog import list_coded_severities
 from driftwarden.compare.severity.deletions import DELETION_RULES
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.rules import RULES
-from driftwarden.core.model import Severity
+from driftwarden.core.severity import Severity
 
 TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/severity-rules.md"
 

@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from driftwarden.resources.registry import find_service_reader
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, store
+from driftwarden.resources.schema import store
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 
 UNREAD_FILE = Path(store.__file__).with_name("unread.json")
 

@@ -33,7 +33,7 @@ from driftwarden.core.model import ABSENT, LiveResource, Outcome, ResourceState
 from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
 from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.read.access import ReadAccess

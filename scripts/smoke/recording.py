@@ -12,14 +12,15 @@ from typing import Any
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import NO_OTHER_STACKS, SourceKind, StackRef
+from driftwarden.core.model import NO_OTHER_STACKS
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.jobs import select_resources
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
-from driftwarden.secrets import LiveResolver
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 
 
 class _RecordingClients(Clients):

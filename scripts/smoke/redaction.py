@@ -11,7 +11,7 @@ import re
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from scripts.smoke.names import NAME_PATTERN
 
 ACCOUNT_PLACEHOLDER: Final = "111122223333"

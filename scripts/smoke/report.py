@@ -11,10 +11,10 @@ from typing import Any, Final
 
 import botocore
 
-from driftwarden import __version__
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.version import __version__
 from scripts.smoke.names import RunNames
 from scripts.smoke.redaction import redact_report
 from scripts.smoke.results import Row, format_table

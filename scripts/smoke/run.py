@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks

@@ -11,7 +11,8 @@ from functools import partial
 from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import LiveResource, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter

@@ -13,10 +13,12 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.core.model import Outcome, SourceKind
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import SourceKind
 from driftwarden.scan.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
 from infra.config.cron import compute_max_interval
-from infra.config.models import DeploymentDefaults, ScheduledFleet, WatchedStack
+from infra.config.defaults import DeploymentDefaults
+from infra.config.tables import ScheduledFleet, WatchedStack
 from infra.scanner.schedule import compute_window_minutes, stagger_schedule
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.benchmarks.account_model import AccountModel, Usage

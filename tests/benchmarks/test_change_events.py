@@ -17,7 +17,8 @@ from typing import Any, Final
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.schedule import SLOTS_PER_REGION
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES

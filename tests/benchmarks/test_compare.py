@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
 
 RESOURCES = 5_000

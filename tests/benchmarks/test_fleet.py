@@ -17,7 +17,7 @@ from typing import Any, Final
 import botocore.endpoint
 import pytest
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.reports.document import ScanReport
 from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots.store import SnapshotStore

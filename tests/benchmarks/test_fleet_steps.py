@@ -23,7 +23,7 @@ import time_machine
 
 from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.discovery.inventory import build_scan_request
 from driftwarden.fleet.report.collect import _ROW_FORMAT

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from scripts.emulator.assembly import create_stack
 from scripts.emulator.sample_stacks import STATE_BUCKET

@@ -12,7 +12,7 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.reports.storage.keys import build_history_key
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import SampleStacks

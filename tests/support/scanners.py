@@ -10,27 +10,19 @@ from typing import Any
 from unittest.mock import patch
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.findings import DriftPolicy, StackReport, UndeclaredMode
-from driftwarden.core.model import (
-    Acceptance,
-    LiveResource,
-    Properties,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import Acceptance, LiveResource, Properties, ResourceState, StackState
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
-from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from tests.support.scan.states import scan_states
 
 REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)

@@ -8,9 +8,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.support.paths import ROOT
 from tests.support.sources import SOURCES
 
 MAX_LINES = 600
+EXTERNAL_NAMES = {"__version__", "read_back", "ComparisonContext", "OfflineResolver", "get_root_context"}
+"""What packages export for scripts outside this repository."""
 
 
 def test_regular_expressions_use_atomic_groups_instead_of_possessive_groups() -> None:
@@ -37,6 +40,29 @@ def test_only_the_redactor_and_parsers_create_redacted_types() -> None:
         "core/formatting/paths.py",  # Parses stored paths.
         "findings/model/finding.py",  # Reads a path from the finding history.
     }
+
+
+def test_names_are_imported_from_the_module_that_defines_them() -> None:
+    """This finds explicit exports. mypy rejects the implicit ones."""
+    paths = [
+        *(path for folder in ("functions", "scripts", "tests") for path in (ROOT / folder).rglob("*.py")),
+        *ROOT.glob("infra/*.py"),
+        *ROOT.glob("infra/*/*.py"),
+    ]
+    sources = {path.relative_to(ROOT): path.read_text(encoding="utf-8") for path in paths}
+    exports = {
+        name: ".".join(path.parent.parts[1:])
+        for path, source in sources.items()
+        if path.parts[0] != "tests"  # A test lists the fixtures that it imports.
+        for names in re.findall(r"\n__all__ = (\[[^]]*])", source)
+        for name in ast.literal_eval(names)
+    }
+    assert exports.keys() == EXTERNAL_NAMES
+
+    del exports["read_back"]  # Tests call the documented API.
+    imports = "|".join(rf"{package} import .*\b{name}\b" for name, package in exports.items())
+    patterns = (rf"from (?:{imports})", r"import (\w+) as \1\b")
+    assert [path for path, source in sources.items() if any(re.search(p, source) for p in patterns)] == []
 
 
 def find_dense_lines(source: str) -> Iterator[int]:

@@ -15,7 +15,7 @@ from botocore.loaders import create_loader
 
 from driftwarden.aws.error_codes import describe_credential_error, format_aws_error
 from driftwarden.aws.errors import is_server_error
-from driftwarden.aws.validation import create_validating_session
+from driftwarden.aws.validation.session import create_validating_session
 from driftwarden.core.errors import ConfigurationError, CredentialsError, RoleNotAssumed
 
 _get_loader = cache(create_loader)

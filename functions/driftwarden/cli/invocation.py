@@ -13,7 +13,7 @@ from driftwarden.core.errors import DriftwardenError, summarize_error
 if TYPE_CHECKING:
     from driftwarden.aws.clients import Clients
     from driftwarden.cli.output.console import ConsoleOutput
-    from driftwarden.secrets import Redactor
+    from driftwarden.secrets.by_value.redact import Redactor
 
 
 class Invocation:
@@ -46,7 +46,7 @@ class Invocation:
 
     @cached_property
     def redactor(self) -> Redactor:
-        from driftwarden.secrets import Redactor
+        from driftwarden.secrets.by_value.redact import Redactor
 
         return Redactor()
 

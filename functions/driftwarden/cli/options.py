@@ -23,8 +23,10 @@ from click.core import ParameterSource
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.formatting.sanitize import has_readable_text
-from driftwarden.core.model import REGION_PATTERN, SeverityLevel, SourceKind
+from driftwarden.core.model import REGION_PATTERN
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import ALL_REGIONS
+from driftwarden.core.stacks import SourceKind
 
 F = TypeVar("F", bound=Callable[..., Any])
 OptionsT = TypeVar("OptionsT")

@@ -18,9 +18,6 @@ Each folder imports only those below it:
     canonical/  Converts values to a canonical form.
 """
 
-from __future__ import annotations
+from driftwarden.compare.rules.context import ComparisonContext
 
-from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
-
-__all__ = ["ComparisonContext", "ComparisonResult", "compare"]
+__all__ = ["ComparisonContext"]  # Only for scripts outside this repository.

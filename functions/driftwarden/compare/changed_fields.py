@@ -21,9 +21,9 @@ from driftwarden.compare.canonical.policy import is_policy, is_statement, normal
 from driftwarden.compare.differ.list_order import ignores_order
 from driftwarden.compare.differ.undeclared import GENERATED_ID, UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer, get_document_context
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import is_list_element
 from driftwarden.compare.rules.explain import record_decisions
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.documents import parse_documents
 from driftwarden.core.changed_fields import (
     NO_INDEX,

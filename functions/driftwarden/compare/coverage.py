@@ -17,16 +17,15 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.declared.template import is_declared
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_disabled, is_empty, is_false_or_empty
 from driftwarden.compare.rules.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules.properties import get_record_context, to_wildcard_path
+from driftwarden.compare.rules.properties import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import get_schema, list_editable_paths
+from driftwarden.resources.schema.store import get_schema, list_editable_paths
 
 NOT_RETURNED_REASON: Final = "AWS did not return it"
 WRITE_ONLY_REASON: Final = "write-only: the read never returns it"

@@ -12,8 +12,8 @@ from typing import Any
 
 from driftwarden.compare.differ.undeclared import UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import has_elements, index_elements, is_reordered
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind

@@ -17,10 +17,9 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.comparison import compare
 from driftwarden.compare.declared.template import mark_unknown_values
-from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.blocks import is_false_or_empty
 from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import get_record_context
+from driftwarden.compare.rules.properties import PropertyContext, get_record_context, get_root_context
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState

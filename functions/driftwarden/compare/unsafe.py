@@ -14,9 +14,9 @@ from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.undeclared import is_renamed_field
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.controllers import apply_controllers
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property, index_elements, unwrap_pair
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.severity.unsafe import is_unsafe_value
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind

@@ -10,7 +10,7 @@ import shlex
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 
 DEFAULT_DEPLOYMENT: Final = "Driftwarden"
 PROPOSED_RULE_FILE: Final = "ignore.toml"

@@ -19,8 +19,9 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
+from driftwarden.core.severity import SeverityLevel
 
 NO_INDEX: Final = -1
 """The index of an element in the list that lacks it."""

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 
 _CDK_HASH: Final = re.compile(r"[0-9A-F]{8}$")
 _DEFAULT_CHILD: Final = re.compile(r"(/Resource|/Default)+$")

@@ -10,8 +10,9 @@ from driftwarden.core.answer import NO, Answer
 from driftwarden.core.changed_fields import FieldPosition
 from driftwarden.core.evidence import Evidence
 from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
-from driftwarden.core.model import ABSENT, PropertyPath, Severity
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.redacted import NO_PATH, RedactedPath
+from driftwarden.core.severity import Severity
 
 
 class _LocatedFields(NamedTuple):

@@ -13,8 +13,9 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.findings import Gap, ResourceResult, StackReport, counts_as_drift
-from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel
+from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.property_paths import is_within
+from driftwarden.core.severity import SeverityLevel
 
 CLEAN: Final = 0
 DRIFTED: Final = 1

@@ -16,7 +16,7 @@ from typing import Final
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.names import find_similar, format_untrusted, join_names
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 
 FINDING_ID_PATTERN: Final = r"^[0-9a-f]{12}-[0-9a-f]{0,24}$"
 """Also matches the start of an id, so that it is never taken for the name of a stack."""

@@ -11,10 +11,11 @@ from driftwarden.core.changed_fields import ChangedField
 from driftwarden.core.evidence import Evidence
 from driftwarden.core.faults import Fault
 from driftwarden.core.finding_status import FindingStatus
-from driftwarden.core.model import NotComparedCause, Outcome, PropertyPath, StackRef, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome, PropertyPath
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted, RedactedPath
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import StackRef, StateOrigin
 from driftwarden.core.unknown_values import has_masked
 
 UndeclaredMode: TypeAlias = Literal["report", "drift", "ignore"]

@@ -18,7 +18,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.core.formatting.paths import matches_path, parse_path
-from driftwarden.core.model import ABSENT, PropertyPath, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.stacks import SourceKind, StackRef
 
 
 @dataclass(frozen=True, slots=True)

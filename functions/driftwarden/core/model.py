@@ -10,12 +10,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.faults import Fault
-from driftwarden.core.severity import Severity as Severity  # noqa: PLC0414 - part of the model
-from driftwarden.core.severity import SeverityLevel as SeverityLevel  # noqa: PLC0414
-from driftwarden.core.stacks import SourceKind as SourceKind  # noqa: PLC0414
-from driftwarden.core.stacks import StackId as StackId  # noqa: PLC0414
-from driftwarden.core.stacks import StackRef as StackRef  # noqa: PLC0414
-from driftwarden.core.stacks import StateOrigin as StateOrigin  # noqa: PLC0414
+from driftwarden.core.stacks import StackRef, StateOrigin
 
 PropertyPath: TypeAlias = tuple[str | int, ...]
 """A property path, as map keys, element keys (see `compare/rules/elements.py`) and list indexes."""

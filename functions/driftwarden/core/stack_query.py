@@ -11,7 +11,7 @@ from typing import Final
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import describe_unknown_id, is_finding_id, is_id_part, is_stack_of
 from driftwarden.core.formatting.names import format_untrusted, join_names, suggest_names
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 
 ALL_REGIONS: Final = "all"
 _MAX_CHOICES: Final = 10

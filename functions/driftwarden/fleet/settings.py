@@ -7,8 +7,8 @@ from pydantic import Field
 
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.json_model import JsonModel
-from driftwarden.core.model import SourceKind
 from driftwarden.core.settings import LaxSourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 
 SETTINGS_ENV_VAR: Final = "SCANNER_SETTINGS"

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from driftwarden.core.errors import PlanMismatch, PublishError, UnknownPlan
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import TrackedFinding

@@ -27,17 +27,11 @@ from driftwarden.core.errors import (
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.installation import advise_change
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment
 from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.documents import (
-    Decision,
-    DecisionType,
-    PlanDocument,
-    RunOutcome,
-    RunStatus,
-)
+from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, RunOutcome, RunStatus
 from driftwarden.gate.execution_verifier import ExecutionVerifier
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.reports.storage.keys import OUTCOMES, encode_segment
 
 

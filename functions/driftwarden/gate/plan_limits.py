@@ -11,7 +11,8 @@ from collections.abc import Callable
 from functools import partial
 
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedChange, PlannedRemoval, RefusalStep
 from driftwarden.remediation.model.plan import (
     PlanContent,

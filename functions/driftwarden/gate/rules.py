@@ -9,14 +9,8 @@ from typing import Any
 
 from driftwarden.core.errors import AlreadyDecided, ApprovalExpired, PlanMismatch, UnknownPlan, UsageError
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
-from driftwarden.core.model import StackRef
-from driftwarden.gate.documents import (
-    ApprovalRequest,
-    Decision,
-    DecisionType,
-    PlanDocument,
-    shorten_id,
-)
+from driftwarden.core.stacks import StackRef
+from driftwarden.gate.documents import ApprovalRequest, Decision, DecisionType, PlanDocument, shorten_id
 from driftwarden.gate.run_names import PlanReference
 from driftwarden.remediation.model.plan import PlanContent
 

@@ -10,7 +10,8 @@ from typing import Final
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.model import Properties, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.reverts import is_role_missing
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
@@ -25,11 +26,11 @@ from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.settings import ScanSettings, SnapshotComparer
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
-from driftwarden.secrets import Redactor
-from driftwarden.state import LockOperation
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.bucket import find_bucket
 from driftwarden.state.control import ControlStore
 from driftwarden.state.keys import StateKeys
+from driftwarden.state.lock import LockOperation
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.source import StackSource
 

@@ -16,21 +16,23 @@ from driftwarden.compare.rules.elements import get_property, has_elements, has_p
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackState
+from driftwarden.core.model import ABSENT, ResourceState, StackState
 from driftwarden.core.pairing import diff_lists
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.redacted import NO_VALUE, Redacted, select_fields
+from driftwarden.core.stacks import SourceKind
 from driftwarden.keep.stack_names.identifiers import DISTINCTIVE
 from driftwarden.keep.values.declared_values import find_unset_block, to_declared_value
 from driftwarden.keep.values.merge import DeclarationMerger
 from driftwarden.keep.values.pairing import wrap_in_list
 from driftwarden.resources.registry import list_watched_names
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import DeclaredBy
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import MASK, Redactor
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.text.references import MASK
 
 
 def is_generated(state: StackState) -> bool:

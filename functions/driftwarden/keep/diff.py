@@ -13,10 +13,11 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.keep.text.editing import TemplateText
-from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_form.patterns import mask_yaml_credentials
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.parser import Template, has_no_echo, parse_template
 

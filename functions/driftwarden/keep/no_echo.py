@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.template.parser import Template, has_no_echo
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK
 

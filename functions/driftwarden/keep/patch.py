@@ -47,7 +47,8 @@ from driftwarden.keep.values.eligibility import (
 from driftwarden.keep.values.planning import ValuePlanner
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import ResolvedBaseline, mask_value
+from driftwarden.secrets.output.findings import mask_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.state.template.evaluator import is_function
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Route

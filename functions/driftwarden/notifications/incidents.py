@@ -13,7 +13,7 @@ from datetime import datetime
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import is_before
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Final
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.sent import SentLog
 from driftwarden.notifications.causes import Route, Update, compute_id, format_topic
 from driftwarden.notifications.changes import FindingChange, FindingChanges

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
 from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.storage.store import StoredFacts

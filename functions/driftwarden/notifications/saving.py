@@ -17,7 +17,8 @@ from typing import Final, Generic, TypeVar
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import AccountFacts, Facts, build_delivery_problem
 from driftwarden.findings.model.sent import Incident, IncidentMember, SentLog
 from driftwarden.findings.storage.store import StoredFacts

@@ -8,8 +8,8 @@ from datetime import datetime
 from enum import Enum, auto
 from typing import NamedTuple, Self
 
-from driftwarden.core.model import StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
+from driftwarden.core.stacks import StackId
 from driftwarden.notifications.causes import Route, Update
 
 

@@ -12,7 +12,8 @@ from dataclasses import replace
 from enum import IntEnum, StrEnum, auto
 from itertools import takewhile
 
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.sent import IN_DIGEST, SentLog
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.changes import FindingChange, FindingChanges

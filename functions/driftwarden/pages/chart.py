@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.event import RECENT_DAYS, EventType
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.pages.history import HistoryRow

@@ -10,7 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.description import EventEntry, describe_events, sort_events
 from driftwarden.findings.log.event import RECENT_DAYS, SCAN_EVENTS, EventType, FindingEvent
 from driftwarden.findings.log.recent import RecentEvents

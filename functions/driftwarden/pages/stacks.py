@@ -8,7 +8,7 @@ from functools import cached_property
 
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.fleet.report.document import GOOD, FleetReport, StackRow
 from driftwarden.fleet.report.edits import StackEdit, list_stack_edits, sort_edits
 from driftwarden.reports.display import format_gap_count

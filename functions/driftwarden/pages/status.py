@@ -11,7 +11,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.formatting.names import format_count, join_names, truncate_list
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
 from driftwarden.fleet.report.edits import StackEdit, describe_total, sort_edits

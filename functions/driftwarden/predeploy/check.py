@@ -26,11 +26,11 @@ from driftwarden.core.model import (
     Properties,
     PropertyPath,
     ResourceState,
-    StackRef,
     StackState,
 )
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import NO_PATH, NO_VALUE, Redacted
+from driftwarden.core.stacks import StackRef
 from driftwarden.keep.advice import advise
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.keep.template.changes import ResourceChange
@@ -49,17 +49,13 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
-from driftwarden.secrets import (
-    MASK,
-    LiveResolver,
-    Redactor,
-    ResolvedBaseline,
-    build_finding,
-    mask_value,
-    register_live_secrets,
-    resolve_baseline,
-)
-from driftwarden.secrets.output.findings import MASKED_VALUE
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.collect import register_live_secrets
+from driftwarden.secrets.output.findings import MASKED_VALUE, build_finding, mask_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
+from driftwarden.secrets.resolve.resolvers import LiveResolver
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 

@@ -15,8 +15,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.keep.template.next_values import mark_undetermined
-from driftwarden.secrets import LiveResolver
 from driftwarden.secrets.resolve.fetch import ResolvedReference
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.evaluator import Evaluator
 from driftwarden.state.template.inputs import StackInputs

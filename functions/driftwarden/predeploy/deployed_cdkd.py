@@ -14,13 +14,14 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import StateError, ValueUnavailable
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import get_value
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import SSM_REFERENCE, AccountAccess, DeployedStack
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.store import StateStore
 from driftwarden.state.template.inputs import StackInputs
 from driftwarden.state.template.parser import Template

@@ -8,8 +8,8 @@ from typing import Any
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.keep.template.next_values import mark_undetermined
 from driftwarden.predeploy.deployed import SSM_REFERENCE, AccountAccess, DeployedStack
-from driftwarden.secrets import MASK
 from driftwarden.secrets.resolve.fetch import ResolvedReference
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.template.inputs import NO_CONSUMER
 from driftwarden.state.template.stack_outputs import OutputReference

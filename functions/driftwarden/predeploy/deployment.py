@@ -24,8 +24,9 @@ from typing import Any, Final
 from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.core.model import ABSENT, Properties, ResourceState, StackRef, StackState
+from driftwarden.core.model import ABSENT, Properties, ResourceState, StackState
 from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.core.stacks import StackRef
 from driftwarden.keep.template.changes import WHOLE_RESOURCE, Action, ResourceChange
 from driftwarden.keep.template.next_values import NEW_VALUE, mark_new, mark_undetermined
 from driftwarden.predeploy.comparison import UNCHANGED, TemplateComparer

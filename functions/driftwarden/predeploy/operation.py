@@ -23,9 +23,9 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets import resolve_baseline
 from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 
 
 def report_operation(scanner: ResourceScanner) -> ResourceScanner:

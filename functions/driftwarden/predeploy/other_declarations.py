@@ -10,13 +10,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from enum import Enum, auto
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.foreign_values import check_child
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import SuppressionKind
-from driftwarden.core.model import ForeignResource, OtherStacks, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.keep.template.changes import ResourceChange
 from driftwarden.resources.spec.sdk_calls import get_lookup_type

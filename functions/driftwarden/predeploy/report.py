@@ -9,8 +9,9 @@ from typing import NamedTuple
 
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, combine_exit_codes
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import SeverityLevel, StackRef
 from driftwarden.core.redacted import NO_VALUE, Redacted
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackRef
 
 
 class DeployVerdict(StrEnum):

@@ -16,14 +16,8 @@ from driftwarden.core.errors import StateConflict, StateUnreadable
 from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import (
-    ABSENT,
-    PropertyPath,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-)
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.remediation.apply.revert import format_unreadable_state
 from driftwarden.remediation.baseline_updates import (
     BaselineUpdate,
@@ -38,12 +32,11 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, rescan_resource
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.findings import strip_fingerprints
-from driftwarden.state import LockOperation
 from driftwarden.state.acceptances import AcceptanceEntry, hash_scope
 from driftwarden.state.control import ControlStore
-from driftwarden.state.lock import StackLock
+from driftwarden.state.lock import LockOperation, StackLock
 from driftwarden.state.source import StackSource
 
 

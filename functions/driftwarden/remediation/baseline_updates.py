@@ -10,28 +10,21 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import get_root_context
-from driftwarden.compare.rules.elements import (
-    get_property,
-    replace_element,
-)
-from driftwarden.compare.rules.properties import get_record_context
+from driftwarden.compare.rules.elements import get_property, replace_element
+from driftwarden.compare.rules.properties import get_record_context, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import (
-    ABSENT,
-    PropertyPath,
-    ResourceState,
-    SourceKind,
-)
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
+from driftwarden.core.stacks import SourceKind
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.by_path.aliases import get_aliases
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.findings import mask_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.output.state_policy import check_state_write
 
 _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11

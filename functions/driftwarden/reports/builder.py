@@ -13,7 +13,8 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Outcome, StackRef
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import StackRef
 from driftwarden.reports.display import count_levels
 from driftwarden.reports.document import Notice, ScanMetadata, ScanReport, ScanSummary
 from driftwarden.secrets.by_value.redact import Redactor

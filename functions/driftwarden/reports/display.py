@@ -12,17 +12,13 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from driftwarden.core.exit_codes import get_not_compared_cause
-from driftwarden.core.findings import (
-    Finding,
-    Gap,
-    GapCause,
-    Kind,
-    ResourceResult,
-)
+from driftwarden.core.findings import Finding, Gap, GapCause, Kind, ResourceResult
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SeverityLevel, StackRef
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackRef
 from driftwarden.reports.description import Entry, FindingDetails, describe_suppression
 from driftwarden.reports.field_lines import describe_fields, format_lines
 from driftwarden.reports.sentence import summarize_finding

@@ -6,15 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.core.advice import (
-    DRIFT_AWARE_CHANGE_SET,
-    SOURCE_ADVICE,
-)
+from driftwarden.core.advice import DRIFT_AWARE_CHANGE_SET, SOURCE_ADVICE
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 
 REPAIR_ADVICE: Final = (
     "CloudFormation reports {status}, so undo the change by hand, or repair the stack first"

@@ -13,7 +13,8 @@ from typing import Final
 from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.compare.severity.revert_concerns import is_plain_weakening, may_be_containment
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.description import Entry, FindingDetails
 from driftwarden.reports.stack_commands import Offer, StackCommands
 

@@ -8,14 +8,10 @@ from typing import Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
 from driftwarden.core.fallback import fall_back_to
-from driftwarden.core.model import ABSENT, SeverityLevel, StackId
-from driftwarden.reports.description import (
-    Entry,
-    FindingDetails,
-    ResourceName,
-    describe_author,
-    list_changes,
-)
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
+from driftwarden.reports.description import Entry, FindingDetails, ResourceName, describe_author, list_changes
 from driftwarden.reports.field_lines import is_long
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.value_diff import format_diff, format_policy_diff

@@ -6,7 +6,7 @@ import re
 from typing import Any, Final
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 POLICY_ARN: Final = re.compile(r"arn:[\w-]+:iam::(?P<owner>\w+):policy/(?:\S+/)?(?P<name>[\w+=-]{1,64})")
 

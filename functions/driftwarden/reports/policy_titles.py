@@ -46,8 +46,8 @@ from driftwarden.compare.severity.values import is_masked, to_list
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.model import ABSENT, SeverityLevel
-from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE, SeverityLevel
 from driftwarden.core.summary import NO_SUMMARY, Summary
 from driftwarden.reports.plain_text import POLICY_ARN, is_plain
 from driftwarden.secrets.output.changed_fields import list_changed_fields

@@ -13,11 +13,12 @@ from typing import Any, Final
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import escape_pattern, format_path
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
-from driftwarden.secrets import MASK
 from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.secrets.text.references import MASK
 
 _TABLE_HEADER: Final = re.compile(r"\s*\[\[?\s*(ignore|severity|exclude|alerts|reminders)\s*\]")
 

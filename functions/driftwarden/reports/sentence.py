@@ -29,9 +29,9 @@ from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.policy_copies import remove_target
-from driftwarden.core.severity import Severity
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.summary import Summary
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.reports.field_lines import align_types

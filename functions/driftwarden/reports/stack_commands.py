@@ -24,8 +24,9 @@ from driftwarden.core.findings import ExpectedFrom, Finding, Kind
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.managed_stacks import ManagingTool, find_managing_tool
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
@@ -36,7 +37,7 @@ from driftwarden.reports.next_steps import (
     iter_deletion_steps,
     iter_recovery_steps,
 )
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100

@@ -15,13 +15,9 @@ from driftwarden.core.formatting.lines import Style, StyledLine, format_change_l
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, Outcome, SeverityLevel
-from driftwarden.reports.description import (
-    Entry,
-    FindingDetails,
-    describe_baseline,
-    describe_edits,
-)
+from driftwarden.core.model import ABSENT, Outcome
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.reports.description import Entry, FindingDetails, describe_baseline, describe_edits
 from driftwarden.reports.display import (
     format_gap,
     format_resource,

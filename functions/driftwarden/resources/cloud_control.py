@@ -13,12 +13,10 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Any, Final
 
-from driftwarden.aws.denials import (
-    find_denied_action,
-)
+from driftwarden.aws.denials import find_denied_action
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.converters import tag_list, to_camel_case
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

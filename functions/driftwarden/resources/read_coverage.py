@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.resources.schema import SchemaPath, TypeSchema
+from driftwarden.resources.schema.types import SchemaPath, TypeSchema
 from driftwarden.resources.spec.types import ResourceType
 
 

@@ -18,7 +18,8 @@ from driftwarden.resources.registry import (
     get_declared_properties,
     select_writer,
 )
-from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path

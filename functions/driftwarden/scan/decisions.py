@@ -14,8 +14,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, GapCause, Kind, SuppressionKind
 from driftwarden.core.formatting.paths import format_path

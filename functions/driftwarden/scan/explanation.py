@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.string_rules import get_value_kind
 from driftwarden.core.redacted import PrintedPath
 from driftwarden.resources.registry import find_source_file, get_declaration

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import TrustedAccount
 from driftwarden.scan.evaluate.critical_overrides import create_override_check
@@ -19,7 +19,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_recorded_holders
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.open_findings.acceptances import find_accepted_captures
-from driftwarden.secrets import ReferenceResolver
+from driftwarden.secrets.resolve.resolvers import ReferenceResolver
 
 
 def create_scanners(

@@ -9,7 +9,8 @@ from typing import Any
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketNotFound
-from driftwarden.core.model import ResourceState, SourceKind
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.state.bucket import StateBucket, find_bucket

@@ -25,8 +25,9 @@ from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import NO_FINDINGS_POLICY, ResourceResult, StackReport
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.scan.evaluate.evaluation import StackEvaluator, drop_repeated_elements
 from driftwarden.scan.read.quotas import RateLimiter
@@ -35,16 +36,14 @@ from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_other_holders, register_unneeded_secrets
-from driftwarden.scan.resource.unread_secrets import (
-    UNREAD_SECRETS_WARNING,
-    mask_unread_secrets,
-)
+from driftwarden.scan.resource.unread_secrets import UNREAD_SECRETS_WARNING, mask_unread_secrets
 from driftwarden.scan.resource.unsettled import exclude_unsettled
 from driftwarden.scan.scanner_factory import create_scanners
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.deploys.outdated_values import omit_outdated_values
-from driftwarden.secrets import LiveResolver, Redactor
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.state.lock import LockStatus
 from driftwarden.state.source import StackSource
 

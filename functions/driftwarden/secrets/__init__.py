@@ -17,27 +17,6 @@ Each folder imports only those below it:
     text/      Parses, decodes and searches text that can contain secrets.
 """
 
-from driftwarden.secrets.by_value.redact import Redactor
-from driftwarden.secrets.output.collect import register_live_secrets
-from driftwarden.secrets.output.findings import build_finding, mask_value
-from driftwarden.secrets.output.request_values import redact_request_values
-from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
-from driftwarden.secrets.resolve.baseline import resolve_baseline
-from driftwarden.secrets.resolve.required_reads import get_required_reads
-from driftwarden.secrets.resolve.resolvers import LiveResolver, OfflineResolver, ReferenceResolver
-from driftwarden.secrets.text.references import MASK
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
-__all__ = [
-    "MASK",
-    "LiveResolver",
-    "OfflineResolver",
-    "Redactor",
-    "ReferenceResolver",
-    "ResolvedBaseline",
-    "build_finding",
-    "get_required_reads",
-    "mask_value",
-    "redact_request_values",
-    "register_live_secrets",
-    "resolve_baseline",
-]
+__all__ = ["OfflineResolver"]  # Only for scripts outside this repository.

@@ -5,10 +5,3 @@
 - `ownership/` finds what other stacks attach to a stack's resources.
 - `control.py` stores acceptances, the rule file, locks and unconfirmed reverts.
 """
-
-from __future__ import annotations
-
-from driftwarden.state.lock import LockOperation, StackLock
-from driftwarden.state.store import StateStore
-
-__all__ = ["LockOperation", "StackLock", "StateStore"]

@@ -20,12 +20,8 @@ from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.errors import StateBucketNotFound, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
-from driftwarden.core.model import StateOrigin
-from driftwarden.state.errors import (
-    MISSING_BUCKET_CODES,
-    StateBucketCall,
-    translate_s3_error,
-)
+from driftwarden.core.stacks import StateOrigin
+from driftwarden.state.errors import MISSING_BUCKET_CODES, StateBucketCall, translate_s3_error
 
 if TYPE_CHECKING:
     from mypy_boto3_s3 import S3Client

@@ -12,9 +12,10 @@ from typing import Final, TypeVar
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
-from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.core.model import StackState
 from driftwarden.core.rules.authors import append_authors, attach_authors
 from driftwarden.core.rules.rule_file import RuleAuthor, RuleFile, parse_rule_file
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.text_files import convert_to_utf8, decode_text
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel

@@ -16,7 +16,7 @@ from driftwarden.aws.error_codes import (
     get_error_message,
 )
 from driftwarden.aws.errors import NETWORK_ERRORS
-from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.aws.validation.session import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.resources.spec.iam_actions import get_iam_action

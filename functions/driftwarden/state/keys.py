@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 
 DEFAULT_PREFIX = "cdkd"
 

@@ -23,7 +23,7 @@ from pydantic.alias_generators import to_camel
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.state.bucket import StateBucket
 
 TIME_TO_LIVE: Final = 30 * 60.0

@@ -26,12 +26,10 @@ from driftwarden.core.model import (
     NotComparedCause,
     Provenance,
     ResourceState,
-    SourceKind,
-    StackRef,
     StackState,
-    StateOrigin,
     UnreadableRow,
 )
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 
 NEWEST_VERSION: Final = 18
 

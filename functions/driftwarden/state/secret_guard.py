@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.state_policy import check_state_write
 
 _PROPERTY_FIELDS: Final = ("properties", "observedProperties")

@@ -7,8 +7,8 @@ from typing import TypeVar
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.construct_paths import has_default_name
-from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId, StackRef
 
 _MAX_CONCURRENT_SEARCHES = 8
 

@@ -9,9 +9,10 @@ from typing import Any, Final, Protocol, TypeAlias
 
 from driftwarden.core.errors import LockHeld, StateConflict, StateError, StateNotFound
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import OtherStacks, ResourceState, SourceKind, StackRef, StackState, UnknownValue
+from driftwarden.core.model import OtherStacks, ResourceState, StackState, UnknownValue
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.control import ControlStore
 from driftwarden.state.lock import LockStatus, StackLock
 from driftwarden.state.ownership.lookup import OwnershipLookup

@@ -21,9 +21,10 @@ import orjson
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateConflict, StateError, StateNotFound, StateUnreadable
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.stack_query import is_pattern
-from driftwarden.secrets import Redactor
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.bucket import FetchedObject, StateBucket, find_bucket
 from driftwarden.state.control import ControlStore
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys

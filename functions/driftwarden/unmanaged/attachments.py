@@ -11,7 +11,8 @@ from typing import Final
 from driftwarden.compare.severity.identity_policies import ADMIN, ESCALATION
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
-from driftwarden.core.model import NotComparedCause, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import NotComparedCause, ResourceState
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner

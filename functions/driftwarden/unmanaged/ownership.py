@@ -25,7 +25,8 @@ from driftwarden.core.errors import (
     ValueUnavailable,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import ResourceState, StackRef
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import StackRef
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.attributes import read_attribute
 from driftwarden.scan.sources import find_optional_bucket

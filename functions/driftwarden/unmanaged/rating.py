@@ -16,15 +16,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Expectation, Observation
 from driftwarden.core.findings import Kind, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import (
-    NotComparedCause,
-    Outcome,
-    ResourceState,
-    SeverityLevel,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackState
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackRef, StateOrigin
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL
 from driftwarden.findings.model.finding import FindingEnd, FindingState

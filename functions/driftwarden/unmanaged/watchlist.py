@@ -12,7 +12,7 @@ from pydantic import Field
 
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
 from driftwarden.core.json_model import LenientModel, Timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.author import Writer
 from driftwarden.findings.model.facts import Facts

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from scripts.demo.cli import run_cli
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.sandbox import open_ssh, raise_timeout

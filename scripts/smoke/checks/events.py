@@ -9,20 +9,17 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.attribution.events import (
-    get_resource_names,
-    parse_write_event,
-)
+from driftwarden.scan.cloudtrail.attribution.events import get_resource_names, parse_write_event
 from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
 from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.sources import open_source
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.cloudformation.api import Item
 from scripts.polling import poll
 from scripts.smoke.results import Result, Verdict

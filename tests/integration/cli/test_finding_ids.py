@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import compute_finding_id, find_stack
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.fleet.discovery.listing import is_valid_ref
 from driftwarden.reports.formats import FORMATS
 from tests.support.cli.printed_commands import extract_commands

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget
 from driftwarden.gate.client import ApprovalClient
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

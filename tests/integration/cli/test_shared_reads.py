@@ -9,7 +9,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state.ownership import summaries
 from driftwarden.state.ownership.lookup import OwnershipOptions

@@ -14,7 +14,7 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, StateBucketError, StateError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.reports.storage.keys import HISTORIES

@@ -15,19 +15,12 @@ from coordinate_fleet.clients import create_discovery_clients
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.alert.message import MAX_BYTES
 from driftwarden.reports.storage.s3 import ReportBucket
-from tests.support.handlers.fleet import (
-    ACCOUNTS,
-    SECRET,
-    FleetHarness,
-    build_role_arn,
-    fleet,
-    list_messages,
-)
+from tests.support.handlers.fleet import ACCOUNTS, SECRET, FleetHarness, build_role_arn, fleet, list_messages
 from tests.support.handlers.scanner import build_state_key
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.digests import run_page_function

@@ -10,8 +10,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.authors.recording import MAX_REVISIONS
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT

@@ -10,8 +10,8 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import iter_leaves
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.plan import planner
 from driftwarden.remediation.plan.step import ResourcePlan
 from tests.support.memory.acceptances import EDITS, drift

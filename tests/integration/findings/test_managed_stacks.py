@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.asff import _format_recommendation
 from tests.support.cli.runner import invoke_cli_without_capsys

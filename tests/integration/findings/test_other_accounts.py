@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.notices.rules import RuleFileFacts
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT

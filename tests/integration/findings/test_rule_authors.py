@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.authors import attach_authors
 from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.stacks import SourceKind
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT

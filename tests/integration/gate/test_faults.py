@@ -18,9 +18,9 @@ from driftwarden.core.errors import (
     StateError,
     UnknownPlan,
 )
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
-from driftwarden.state import LockOperation, StackLock
+from driftwarden.state.lock import LockOperation, StackLock
 from tests.support.gate.harness import GateHarness
 
 LONG_AGO = datetime(2020, 1, 1, tzinfo=UTC)

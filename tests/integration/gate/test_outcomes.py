@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.core.errors import UpdateFailed, UsageError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.client import PlanStatus
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.messages import review

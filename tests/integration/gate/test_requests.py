@@ -10,14 +10,9 @@ import boto3
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.errors import (
-    DriftwardenError,
-    PlanMismatch,
-    UnverifiedInvocationError,
-    UsageError,
-)
+from driftwarden.core.errors import DriftwardenError, PlanMismatch, UnverifiedInvocationError, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.gate.client import ApprovalClient, GateResources
 from tests.support.cli.printed_commands import find_command, find_input
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke

@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import ResourceState, SourceKind, StackId
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

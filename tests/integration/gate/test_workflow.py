@@ -20,12 +20,11 @@ from driftwarden.core.errors import (
 )
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.parts import (
-    Timeline,
-)
+from driftwarden.findings.model.parts import Timeline
 from tests.support.findings.severities import make_severity
 from tests.support.gate.actions import approve_and_execute
 from tests.support.gate.harness import GateHarness, get_id

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import build_fleet_sources
 from infra.config.models import load_config
 from infra.config.review import iter_warnings, reject_placeholders

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden import __version__
+from driftwarden.version import __version__
 from infra.approval.definitions import (
     WorkflowTargets,
     build_decide_definition,

@@ -20,7 +20,9 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
 from infra.assets.settings_layer import PACKAGE
-from infra.config.models import DeploymentDefaults, ScheduledFleet, load_config
+from infra.config.defaults import DeploymentDefaults
+from infra.config.models import load_config
+from infra.config.tables import ScheduledFleet
 from infra.fleet.definition import FleetMachineProps, build_fleet_definition
 from infra.fleet.monitoring import DASHBOARD_METRICS
 from infra.scanner.settings import add_fleet_settings

@@ -12,8 +12,8 @@ import click
 import pytest
 
 from driftwarden.cli.program import program
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.stacks import SourceKind
 from infra.config.models import load_config
 from tests.support.docs.guides import BLOCK, PAGES
 

@@ -10,9 +10,11 @@ from typing import Any
 import pytest
 
 import infra
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.remediation.permissions.write_permissions import list_revert_role_actions
-from infra.config.models import DeploymentConfig, DeploymentDefaults, WatchedStack
+from infra.config.defaults import DeploymentDefaults
+from infra.config.models import DeploymentConfig
+from infra.config.tables import WatchedStack
 from infra.shared.quotas import (
     MAX_INLINE_POLICY_CHARS,
     MAX_MANAGED_POLICY_CHARS,

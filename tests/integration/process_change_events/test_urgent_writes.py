@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.findings.storage.scan_lease import acquire_lease
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -14,7 +14,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.remediation.accept import AcceptPlan, accept
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.state import LockOperation
+from driftwarden.state.lock import LockOperation
 from tests.support.reverts.sandbox import ACCOUNT, BUCKET, KEY, REF, REGION, Sandbox
 
 REFERENCE = "{{resolve:secretsmanager:db}}"

@@ -10,7 +10,7 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR, Clients, get_default_clients
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from runtime.scan_event import ScanEvent
 from scan_stack.session import create_scan_clients
 from tests.support.handlers.scanner import ScannerHarness

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, PropertyPath
 from tests.support.cases.comparison import ComparisonCase
 from tests.support.cases.loading import for_each_case

@@ -20,7 +20,7 @@ from botocore.client import BaseClient
 import execute_revert.handler
 from driftwarden.core.errors import ReadError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.remediation.write import dry_run
 from driftwarden.reports.formats import FORMATS
 from driftwarden.scan.snapshots.storage.document import StackSnapshot

@@ -26,16 +26,11 @@ from driftwarden.core.findings import (
     Suppression,
     SuppressionKind,
 )
-from driftwarden.core.model import (
-    NotComparedCause,
-    Outcome,
-    Severity,
-    SeverityLevel,
-    SourceKind,
-    StackRef,
-)
+from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.redacted import RedactedPath, mark_redacted
-from driftwarden.secrets import Redactor
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.leaks.harness import STACK, LeakHarness, Outputs
 from tests.support.memory.memory_aws import build_client_error
 

@@ -10,9 +10,9 @@ from urllib.parse import quote
 
 import pytest
 
-from driftwarden.compare import compare
+from driftwarden.compare.comparison import compare
 from driftwarden.reports.formats import FORMATS
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from tests.support.leaks.canaries import (
     MEMBER,
     SECURE,

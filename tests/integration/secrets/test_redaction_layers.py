@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import compare
+from driftwarden.compare.comparison import compare
 from driftwarden.reports.formats import FORMATS
 from tests.support.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
 from tests.support.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction

@@ -17,7 +17,7 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -7,11 +7,14 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from driftwarden.compare import ComparisonContext, ComparisonResult, compare
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.remediation.write.desired import build_desired
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
-from driftwarden.secrets import OfflineResolver, resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 

@@ -17,11 +17,12 @@ from driftwarden.aws import clients as clients_module
 from driftwarden.aws.client_config import ClientKind, build_config
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import LiveResource, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.state import StateStore
+from driftwarden.state.store import StateStore
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.cli.runner import invoke_cli
 from tests.support.faults.kinds import READ_TIMEOUT

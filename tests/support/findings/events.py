@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.log.event import SCAN_EVENTS, format_event
 from driftwarden.findings.log.recent import RecentEvents, list_recent_objects, load_recent_events
 from driftwarden.fleet.report.document import FleetReport

@@ -7,11 +7,12 @@ from typing import Any
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Suppression
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanFailure, ScanMetadata, ScanReport
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.notifications.builders import HIGH, NOW, A
 from tests.support.reports.builders import ScannedResource, make_report, make_resource
 

@@ -1,6 +1,6 @@
 """A severity for tests in which mainly its level matters."""
 
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Severity, SeverityLevel
 
 
 def make_severity(level: SeverityLevel, rule: str = "") -> Severity:

@@ -9,7 +9,9 @@ from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import NotComparedCause, Outcome, SeverityLevel, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory

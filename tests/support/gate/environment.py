@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 from unittest.mock import Mock
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from runtime.revert_settings import RevertEnvironment
 
 OWN, MEMBER = "111122223333", "444455556666"

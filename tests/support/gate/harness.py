@@ -16,7 +16,7 @@ import plan_revert.handler
 import record_decision.handler
 import request_approval.handler
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.gate.run_names import build_run_name
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.storage.keys import build_resource_index_key
 from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
 from process_change_events.handler import handler

@@ -13,7 +13,7 @@ import pytest
 from moto import mock_aws
 
 import scan_stack.pipeline
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from runtime import function as runtime
 from scan_stack.comparison import Comparison, build_report, get_owner
 from scan_stack.context import ScanContext

@@ -25,7 +25,7 @@ from driftwarden.cli.main import main
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
     ACCOUNT,

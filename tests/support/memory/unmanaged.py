@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.keys import build_history_key
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet

@@ -17,8 +17,8 @@ import pytest
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import get_current_time
-from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.property_paths import iter_leaves
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.lifecycle import mark_reverted
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.storage import keys

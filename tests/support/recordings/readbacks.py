@@ -10,7 +10,8 @@ from operator import getitem
 from pathlib import Path
 from typing import Any
 
-from driftwarden.core.model import ABSENT, PropertyPath, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.skipped import should_read
 from tests.support.scan.captures import WatchedResource
 

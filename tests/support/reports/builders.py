@@ -15,9 +15,11 @@ from driftwarden.core.findings import (
     Suppression,
     SuppressionKind,
 )
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef
-from driftwarden.secrets import Redactor, ResolvedBaseline
+from driftwarden.core.model import Outcome, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 REF = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 _CLASSIFIER = StackClassifier({})

@@ -16,7 +16,8 @@ from moto import mock_aws
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report

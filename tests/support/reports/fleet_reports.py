@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId, StackRef
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
@@ -23,14 +24,7 @@ from driftwarden.fleet.report.document import (
 )
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.reports.document import ScanReport
-from tests.support.findings.timelines import (
-    HOUR,
-    START,
-    Factory,
-    make_clean,
-    make_critical,
-    make_drifted,
-)
+from tests.support.findings.timelines import HOUR, START, Factory, make_clean, make_critical, make_drifted
 
 NOW = START + timedelta(days=1)
 HOSTILE_TEXT = "x\x1b[31m</script><img src=x onerror=alert(1)>"

@@ -11,7 +11,8 @@ from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Outcome, SourceKind
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence

@@ -5,10 +5,11 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from driftwarden.core.model import Outcome, SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.reports.builders import ScannedResource, make_report, make_resource
 
 ACCOUNT = "111122223333"

@@ -19,23 +19,15 @@ from typing import Any, Final, NamedTuple
 from botocore.model import ListShape, MapShape, OperationModel, Shape, StructureShape
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.findings import DriftPolicy
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    LiveResource,
-    PropertyPath,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, LiveResource, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import iter_leaves, prune
-from driftwarden.resources.schema import SchemaPath, get_schema
-from driftwarden.resources.schema import Shape as SchemaShape
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import SchemaPath
+from driftwarden.resources.schema.types import Shape as SchemaShape
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
@@ -44,7 +36,7 @@ from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.watched import WatchedValues
-from driftwarden.secrets import OfflineResolver
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from scripts.generate.field_coverage import SPECIAL_TEXTS, build_full_template
 from scripts.generate.service_models import get_operation_model
 from scripts.generate.stub_reads import PROPERTIES, build_physical_id

@@ -7,7 +7,7 @@ import random
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.resources.schema import Shape
+from driftwarden.resources.schema.types import Shape
 
 TEXTS = (
     *("alpha", "12", "007", "true", "8.0", "tcp", "default", "$LATEST", "ENABLED", "1700000000"),

@@ -13,7 +13,7 @@ from driftwarden.remediation.apply import writer
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.scan.resource import jobs
 from driftwarden.scan.resource import scanner as resource
 from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths

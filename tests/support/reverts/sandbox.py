@@ -14,8 +14,9 @@ from moto import mock_aws
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import LiveResource, ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import LiveResource, ResourceState, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.scope import build_selector
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
 from driftwarden.remediation.apply.revert import Reverter
@@ -31,9 +32,9 @@ from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
-from driftwarden.secrets import Redactor
-from driftwarden.state import StateStore
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.source import StackSource
+from driftwarden.state.store import StateStore
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.memory.memory_aws import build_client_error

@@ -15,7 +15,8 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import StackState, StateOrigin
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import PlanDocument
 from driftwarden.gate.executor import PlanExecutor
@@ -28,7 +29,7 @@ from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.gate.builders import make_decision
 from tests.support.gate.plans import NOW
 from tests.support.memory.memory_aws import build_client_error

@@ -11,7 +11,8 @@ from typing import Any, cast
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import parse_optional_timestamp, parse_timestamp
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder

@@ -8,7 +8,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import StackState
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import scan_stacks
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 def scan_states(

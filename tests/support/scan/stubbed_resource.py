@@ -9,16 +9,17 @@ from typing import Any
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.resources.registry import find_parent_type, select_reader
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.secrets import OfflineResolver
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from tests.support.resources.responses import REGION, StubResponses
 from tests.support.scan.captures import ScannerMemory
 

@@ -7,17 +7,14 @@ from collections.abc import Iterable, Mapping
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import (
-    NotComparedCause,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
-from driftwarden.secrets import OfflineResolver, Redactor, ResolvedBaseline, build_finding
+from driftwarden.core.model import NotComparedCause, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 
 @dataclasses.dataclass

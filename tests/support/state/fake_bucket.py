@@ -6,7 +6,7 @@ from collections.abc import Callable
 from itertools import count
 
 from driftwarden.core.errors import StateConflict, StateError
-from driftwarden.core.model import StateOrigin
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.state.bucket import FetchedObject
 
 

@@ -9,14 +9,16 @@ import pytest
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_write
-from driftwarden.core.model import ResourceState, SourceKind
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.calls import wrap_client_error
 from driftwarden.secrets.resolve.fetch import SecretLocation, _describe_error
-from infra.config.models import DeploymentConfig, ScheduledFleet, WatchedStack
+from infra.config.models import DeploymentConfig
+from infra.config.tables import ScheduledFleet, WatchedStack
 
 DENIED = "User: arn:aws:sts::111122223333:assumed-role/scan/x is not authorized to perform:"
 KEY = "arn:aws:kms:us-east-1:111122223333:key/1"

@@ -21,7 +21,7 @@ from botocore.model import ShapeResolver, StructureShape
 from botocore.parsers import ResponseParserFactory
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.validation import MalformedResponseError, create_validating_session
+from driftwarden.aws.validation.session import MalformedResponseError, create_validating_session
 from driftwarden.core.errors import ConfigurationError
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.raw_body import RawBody

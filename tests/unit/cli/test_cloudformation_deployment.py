@@ -7,7 +7,7 @@ from pathlib import Path
 import boto3
 import pytest
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.fleet.deployment.lookup import StackScanTarget
 from infra.config.models import load_config
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, create_queue

@@ -13,8 +13,9 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.streams import escape_unencodable_output
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.model import Outcome, SourceKind, StackRef
-from driftwarden.secrets import Redactor
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.reports.builders import make_report, make_resource
 
 

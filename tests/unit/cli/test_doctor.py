@@ -16,7 +16,8 @@ from botocore.stub import Stubber
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.core.errors import StateNotFound
-from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.notifications.digest.state import DigestState
@@ -25,7 +26,7 @@ from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.marks import RegionMarks
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 from tests.support.reports.builders import ScannedResource, make_report, make_resource

@@ -282,7 +282,7 @@ def test_permissions_match_recorded_types(run: CliRunner) -> None:
 
 
 def test_version_and_help(run: CliRunner) -> None:
-    from driftwarden import __version__
+    from driftwarden.version import __version__
 
     assert __version__ in run("--version").out
     assert "drift" in run("--help").out

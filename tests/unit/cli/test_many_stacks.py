@@ -13,7 +13,8 @@ import pytest
 from driftwarden.cli.commands.drift import batches, scan_many
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import BatchScan, PreviewCallback

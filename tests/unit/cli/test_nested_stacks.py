@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import StateSource
 from tests.support.cli.stacks import REGION, CliRunner, build_queue_state, create_queue, put_state
 

@@ -16,7 +16,7 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.cli.stacks import SECRET, CliRunner, build_queue_state, create_queue, put_state
 from tests.support.clients import get_client
 from tests.support.reports.builders import make_report, make_resource

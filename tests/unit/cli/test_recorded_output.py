@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.core.errors import UsageError
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 def test_text_is_redacted_and_not_printed(

@@ -14,13 +14,12 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.parts import (
-    Timeline,
-)
+from driftwarden.findings.model.parts import Timeline
 from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder

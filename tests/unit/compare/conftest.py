@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, ComparisonResult, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
 from driftwarden.core.model import ResourceState
 from tests.support.compare.deployed import Diff
 from tests.support.scanners import make_record

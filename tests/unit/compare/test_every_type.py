@@ -8,14 +8,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.schema import get_schema, list_known_types
-from tests.support.resources.schema_values import (
-    edit_scalar,
-    generate_value,
-    iter_leaf_paths,
-)
+from driftwarden.resources.schema.store import get_schema, list_known_types
+from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
 
 SERVICES = sorted({name.split("::")[1] for name in list_known_types()})
 

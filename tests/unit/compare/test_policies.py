@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonResult
 from driftwarden.compare.canonical.policy import normalize_policy
+from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.model import UNKNOWN, ResourceState
 
 Diff = Callable[..., ComparisonResult]

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonResult
+from driftwarden.compare.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonResult
+from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
 

@@ -11,7 +11,7 @@ import pytest
 
 from coordinate_fleet import schedule, summary
 from driftwarden.core.formatting.timestamps import format_timestamp, get_current_time
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.reports.storage.keys import build_stack_path

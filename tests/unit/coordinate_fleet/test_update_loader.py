@@ -6,7 +6,7 @@ from datetime import datetime
 from unittest.mock import Mock
 
 from coordinate_fleet.sender import StackUpdateLoader
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from tests.support.notifications.builders import EARLIER, NOW, A, make_history
 from tests.support.tables import table

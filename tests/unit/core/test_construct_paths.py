@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.core.construct_paths import find_logical_id, is_construct_path, matches_stack
 from driftwarden.core.errors import UsageError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 
 PATHS = {
     "Jobs1A2B3C4D": "Prod/Shop/Jobs/Resource",

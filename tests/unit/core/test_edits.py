@@ -6,7 +6,7 @@ import pytest
 
 from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.finding_status import Certainty, ChangeActor
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 
 def group(**findings: str) -> list[str]:

@@ -17,7 +17,9 @@ from driftwarden.core.findings import (
     Suppression,
     SuppressionKind,
 )
-from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, SourceKind, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackRef
 
 FINDING = Finding(
     logical_id="A", resource_type="T", severity=Severity(level=SeverityLevel.LOW, reason="", rule="")

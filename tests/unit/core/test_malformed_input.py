@@ -20,12 +20,10 @@ from driftwarden.core.model import (
     LiveResource,
     ReadFailure,
     ResourceState,
-    SourceKind,
-    StackRef,
-    StateOrigin,
     UnsupportedResource,
 )
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
 from driftwarden.scan.read.access import ReadAccess

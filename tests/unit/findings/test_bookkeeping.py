@@ -10,8 +10,9 @@ from typing import Any
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import UNKNOWN_AUTHOR, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import NotComparedCause, SourceKind
+from driftwarden.core.model import NotComparedCause
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.summary import Summary
 from driftwarden.findings.health.scan_times import record_scan
 from driftwarden.findings.lifecycle import mark_reverted, restore_findings

@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.facts import build_delivery_problem
 from driftwarden.findings.model.finding import (
     COVERAGE_GAP_ID,
@@ -21,9 +22,7 @@ from driftwarden.findings.model.finding import (
     TrackedFinding,
 )
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.model.parts import (
-    Timeline,
-)
+from driftwarden.findings.model.parts import Timeline
 from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.findings.schedule import is_scan_due
 from tests.support.findings.severities import make_severity

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.event import FindingEvent, format_event
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.fleet.report.document import FindingRow

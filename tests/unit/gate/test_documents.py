@@ -10,7 +10,7 @@ from typing import Any
 import jsonschema
 import pytest
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,

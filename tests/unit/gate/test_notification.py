@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.gate.documents import Decision, PlanDocument, RunOutcome, RunStatus
 from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
 from driftwarden.gate.messages.notification import NotificationLinks

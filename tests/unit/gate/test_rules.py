@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import ApprovalExpired, PlanMismatch, UsageError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.documents import (
     ApprovalRequest,
     Decision,
@@ -35,12 +35,7 @@ from driftwarden.gate.verification import determine_run_status, reconcile_result
 from driftwarden.remediation.model.changes import find_plan_change
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
-from tests.support.gate.builders import (
-    make_decision,
-    make_plan,
-    make_result,
-    make_verification,
-)
+from tests.support.gate.builders import make_decision, make_plan, make_result, make_verification
 from tests.support.gate.plans import NOW, make_refusal, make_resource
 from tests.support.tables import table
 

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.errors import GateError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack
 from driftwarden.secrets.by_value.redact import Redactor

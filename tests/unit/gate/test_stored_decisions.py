@@ -9,7 +9,8 @@ import pytest
 
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.errors import ApprovalExpired, UnknownPlan
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.gate.documents import Decision, PlanDocument, RunStatus, VerificationStatus
 from driftwarden.gate.rules import (
     build_already_decided_error,

@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import DriftPolicy, Kind
-from driftwarden.core.model import NotComparedCause, Outcome, SecretText, SourceKind, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome, SecretText
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, Headline, format_subject
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.reports.document import ScannerInfo, ScanReport

@@ -7,7 +7,8 @@ from typing import Final
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT, group_updates
 from tests.support.notifications.builders import (

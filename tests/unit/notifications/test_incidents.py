@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState
 from driftwarden.findings.model.sent import Incident, IncidentMember, SentLog

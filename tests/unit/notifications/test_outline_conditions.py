@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.summary import Summary
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, TrackedFinding

@@ -13,7 +13,8 @@ import pytest
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import Severity, SeverityLevel, SourceKind, StackId, StackRef, StateOrigin
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState
 from driftwarden.findings.model.facts import Facts, Problem

@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Outcome, Severity, SeverityLevel
+from driftwarden.core.model import Outcome
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.storage import store as history_store
 from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.secrets.by_value.redact import Redactor

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.finding_status import ChangeActor, FindingStatus
 from driftwarden.core.formatting.timestamps import EPOCH
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.model import (
     AlertCause,

@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.authors.recording import MAX_REVISIONS
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import FindingState, Revision

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.pages.status import render_status_page

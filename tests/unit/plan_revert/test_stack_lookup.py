@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.core.errors import GateError, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from plan_revert.stack_lookup import find_stack_by_findings, find_stack_by_name, suggest_known_stacks
 from runtime.gate_events import RevertRequest
 from tests.support.gate.environment import FLEET, MEMBER, load_environment, name_stack

@@ -11,7 +11,9 @@ from driftwarden.compare.severity.concerns import can_undo_do_harm
 from driftwarden.core.difference import Difference
 from driftwarden.core.finding_status import ChangeActor, MissingAuthor
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel, SourceKind, StackRef
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.summary import Summary
 from driftwarden.reports.description import (
     Entry,

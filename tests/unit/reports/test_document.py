@@ -10,13 +10,14 @@ from typing import Any
 import jsonschema
 import pytest
 
-from driftwarden import __version__
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, StateNotFound
 from driftwarden.core.findings import Gap, GapCause
-from driftwarden.core.model import NotComparedCause, Outcome, SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.version import __version__
 from scripts.generate.json_schemas import render_schema
 from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared
 

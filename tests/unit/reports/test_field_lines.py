@@ -12,8 +12,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.reports.field_lines import describe_fields, describe_undo, format_lines
-from driftwarden.secrets import Redactor, ResolvedBaseline
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.findings import build_finding, redact_again
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.scan.snapshots import QUEUE
 from tests.support.scanners import make_record
 

@@ -7,12 +7,9 @@ import json
 import jsonschema
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.report.document import (
-    FleetReport,
-    build_fleet_report,
-)
+from driftwarden.fleet.report.document import FleetReport, build_fleet_report
 from driftwarden.fleet.report.edits import describe_total
 from driftwarden.fleet.report.rows import build_row
 from scripts.generate.json_schemas import render_schema

@@ -17,7 +17,8 @@ from hypothesis import strategies as st
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, GapCause
 from driftwarden.core.formatting.safe_json import MAX_DEPTH, dumps
-from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, SecretText, SourceKind, StackRef
+from driftwarden.core.model import UNKNOWN, NotComparedCause, Outcome, SecretText
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.reports.formats.cdkd import build_stack_object
 from tests.support.reports.builders import ScannedResource, as_ignored, as_undeclared, make_report
 

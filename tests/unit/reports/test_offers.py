@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.finding_status import Certainty, ChangeActor
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.description import Entry, FindingDetails, describe_edits
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.storage import store as history_store
 from driftwarden.findings.storage.scan_lease import LeaseAcquired, acquire_lease, release_lease
 from driftwarden.notifications.alert.message import Alert

@@ -15,15 +15,10 @@ from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT
 from driftwarden.core.redacted import RedactedPath, mark_redacted
-from driftwarden.core.severity import Wording
-from driftwarden.reports.sentence import (
-    build_summary,
-    find_further_reason,
-    summarize_finding,
-    summarize_path,
-)
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
+from driftwarden.reports.sentence import build_summary, find_further_reason, summarize_finding, summarize_path
 
 
 def make_finding(name: str, path: Any, expected: Any = ABSENT, live: Any = ABSENT, **more: Any) -> Finding:

@@ -8,7 +8,8 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, ResourceResult, StackReport
-from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.reports.text import format_report
 from tests.support.reports.builders import (
     ScannedResource,

@@ -7,13 +7,14 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
 from driftwarden.compare.coverage import find_gaps, is_editable
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within
 from driftwarden.resources.registry import get_declaration, list_types
-from driftwarden.resources.schema import get_schema, list_known_types
+from driftwarden.resources.schema.store import get_schema, list_known_types
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from driftwarden.remediation.permissions.actions import (
     list_removal_actions,
 )
 from driftwarden.resources.registry import find_parent_type, list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.reads import Call

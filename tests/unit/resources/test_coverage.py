@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.resources.schema import get_schema, list_unread_paths
+from driftwarden.resources.schema.store import get_schema, list_unread_paths
 from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.field_coverage import (
     EXEMPT_FIELDS,

@@ -9,13 +9,11 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.permissions.dependent_actions import list_dependent_actions
-from driftwarden.remediation.permissions.write_permissions import (
-    list_handler_update_actions,
-)
+from driftwarden.remediation.permissions.write_permissions import list_handler_update_actions
 from driftwarden.resources import services
 from driftwarden.resources.handler_actions import HANDLER_ACTIONS
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_types, select_writer
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 

@@ -9,7 +9,7 @@ import botocore.session
 import pytest
 
 from driftwarden.resources.registry import find_parent_type, list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.protocols import ExpectedProperties
 from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.stub_reads import NESTED_TYPES, build_properties, deny_only, read_with_stub

@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.resources.schema import TypeSchema, get_schema_date, store, was_path_known
+from driftwarden.resources.schema import store
+from driftwarden.resources.schema.store import get_schema_date, was_path_known
+from driftwarden.resources.schema.types import TypeSchema
 from scripts.generate import schema_history
 from scripts.generate.schema_history import (
     list_unread_fields,

@@ -11,7 +11,8 @@ import pytest
 from driftwarden.compare.severity.rule import ANY_DEPTH, BuiltinRule
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.resources.registry import find_service_reader, get_declaration
-from driftwarden.resources.schema import Shape, get_schema, list_known_types
+from driftwarden.resources.schema.store import get_schema, list_known_types
+from driftwarden.resources.schema.types import Shape
 
 MAX_DEPTH = 6
 

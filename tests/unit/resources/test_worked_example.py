@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.types import ResourceType
 from tests.support.reverts.requests import capture_writes

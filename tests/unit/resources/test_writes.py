@@ -17,7 +17,7 @@ from driftwarden.remediation.write.declarations import (
 )
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources import registry
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from runtime.environment import ScannerEnvironment
 from runtime.gate_events import parse_run_input
 from runtime.scan_event import ScanEvent, parse_event

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import GateError
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from tests.support.gate.environment import FLEET, MEMBER, OWN, load_environment, name_stack
 from tests.support.tables import table
 

@@ -7,7 +7,8 @@ from unittest.mock import patch
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, SeverityLevel
+from driftwarden.core.model import DeletedResource
+from driftwarden.core.severity import SeverityLevel
 from tests.support.scan.harmful_changes import CASES, PROTECTIONS, build_properties
 from tests.support.scanners import make_record, scan_offline
 

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, PublishError, StateError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from runtime.scan_event import ScanEvent
 from scan_stack import handler, run
 from scan_stack.context import LambdaInvocation

@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import ResourceState, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.reports.document import ScanFailure, ScanReport

@@ -12,7 +12,7 @@ from zipfile import ZipFile
 import pytest
 
 from driftwarden.core.errors import ConfigurationError, UsageError
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from scripts.invoke import load_settings, select_stack
 
 

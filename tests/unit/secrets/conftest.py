@@ -11,13 +11,10 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import (
-    ABSENT,
-    PropertyPath,
-    ResourceState,
-    StackState,
-)
-from driftwarden.secrets import ResolvedBaseline, build_finding, resolve_baseline
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState, StackState
+from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution
 from tests.support.secrets.builders import FakeResolver, build_state
 

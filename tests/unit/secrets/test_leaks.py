@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, PropertyPath
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import Resolution, UnresolvedReference
 from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings

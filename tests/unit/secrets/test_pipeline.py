@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT, NotComparedCause, PropertyPath
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import UnresolvedReference
 from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings

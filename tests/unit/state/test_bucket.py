@@ -9,9 +9,10 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketError
-from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.secrets import Redactor
-from driftwarden.state import LockOperation, StateStore
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.state.lock import LockOperation
+from driftwarden.state.store import StateStore
 from tests.support.state.bucket import Put, S3FaultInjector
 
 ACCOUNT = "123456789012"

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, NoCredentialsError
 
-from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.aws.validation.session import MalformedResponseError
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
-from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.state import StateStore
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.state.store import StateStore
 from tests.support.state.bucket import S3FaultInjector
 
 REF = StackRef("Shop", "us-east-1", SourceKind.CDKD)

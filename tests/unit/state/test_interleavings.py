@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from driftwarden.core.errors import LockHeld, StateConflict, StateError
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.state.lock import TIME_TO_LIVE, LockOperation, StackLock
 from tests.support import clock
 from tests.support.state.fake_bucket import FakeStateBucket, raise_connection_lost

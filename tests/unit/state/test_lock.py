@@ -12,8 +12,9 @@ import pytest
 from botocore.exceptions import ReadTimeoutError
 
 from driftwarden.core.errors import LockHeld, StateBucketError, StateError
-from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.state import LockOperation, StackLock, StateStore
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.state.lock import LockOperation, StackLock
+from driftwarden.state.store import StateStore
 from tests.support import clock
 from tests.support.state.bucket import S3FaultInjector
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import SourceKind, StackRef
-from driftwarden.state import StateStore
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.state.store import StateStore
 from tests.support.state.bucket import Put
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,8 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import OtherStacks, SourceKind, StackRef, StateOrigin
+from driftwarden.core.model import OtherStacks
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.state.bucket import FetchedObject, StateBucket
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.keys import StateKeys

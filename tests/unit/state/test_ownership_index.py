@@ -13,7 +13,8 @@ from botocore.client import BaseClient
 from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import OtherStacks, SourceKind, StackRef
+from driftwarden.core.model import OtherStacks
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state.ownership import cloudformation, summaries
 from driftwarden.state.ownership.lookup import OwnershipOptions

@@ -8,7 +8,8 @@ import orjson
 import pytest
 
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import NotComparedCause, Provenance, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import NotComparedCause, Provenance, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.state.schema import UNKNOWN_REGION, decode_document, read_document
 
 REF = StackRef("Shop", "eu-west-1", SourceKind.CDKD)

@@ -11,10 +11,13 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import ResourceState, SourceKind, StackRef
-from driftwarden.secrets import Redactor
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.state_policy import find_secret_paths
-from driftwarden.state import LockOperation, StateStore, store
+from driftwarden.state import store
+from driftwarden.state.lock import LockOperation
+from driftwarden.state.store import StateStore
 from tests.support.state.bucket import Put
 
 pytestmark = pytest.mark.slow

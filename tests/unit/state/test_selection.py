@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateUnreadable
-from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.state import StateStore
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.state.selection import select_stacks
+from driftwarden.state.store import StateStore
 from tests.support.state.bucket import Put
 
 WEB_EAST, WEB_WEST = (

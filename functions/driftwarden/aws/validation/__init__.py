@@ -3,7 +3,3 @@
 botocore parses an HTML page, invalid JSON or an empty body as an empty result, which a scan would report as
 drift. Clients of a validating session retry such a response like a connection error, then raise it.
 """
-
-from driftwarden.aws.validation.session import MalformedResponseError, create_validating_session
-
-__all__ = ["MalformedResponseError", "create_validating_session"]

@@ -12,7 +12,7 @@ from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 
 SOURCE_NAMES: Final = {SourceKind.CDKD: "cdkd", SourceKind.CLOUDFORMATION: "CloudFormation"}
 

@@ -12,7 +12,7 @@ from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.finding_ids import complete_id, find_stack, is_finding_id
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history

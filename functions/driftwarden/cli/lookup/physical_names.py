@@ -17,8 +17,8 @@ from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError, StateError
-from driftwarden.core.model import StackId, StackRef
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.storage.keys import HISTORIES

@@ -11,7 +11,7 @@ from driftwarden.core.advice import format_stack_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.fleet.deployment.watched import WatchedStacks

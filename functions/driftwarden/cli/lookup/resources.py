@@ -8,11 +8,8 @@ from driftwarden.cli.lookup.states import list_logical_ids
 from driftwarden.core.construct_paths import find_logical_id
 from driftwarden.core.errors import ReadError, StateUnreadable, UsageError
 from driftwarden.core.formatting.names import suggest_names
-from driftwarden.core.model import (
-    ResourceState,
-    StackRef,
-    StackState,
-)
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import StackRef
 from driftwarden.resources.skipped import should_read
 
 

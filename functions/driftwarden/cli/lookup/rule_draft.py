@@ -17,9 +17,9 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import decode_text, read_text, replace_text
 from driftwarden.keep.values.eligibility import has_opaque_variable
 from driftwarden.reports.rule_text import append_rule, remove_ignore_rules

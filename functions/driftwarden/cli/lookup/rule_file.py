@@ -20,10 +20,10 @@ from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import StateBucketError, StateConflict, StateError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.authors import remove_authors
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.rules.rule_file import RuleAuthor, parse_rules
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import read_text
 from driftwarden.state.bucket import FetchedObject
 from driftwarden.state.control import ControlStore, open_control_store

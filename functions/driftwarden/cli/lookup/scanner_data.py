@@ -13,7 +13,8 @@ from functools import cache, partial
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import ConfigurationError, PublishError
-from driftwarden.core.model import SourceKind, StackId, StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history, load_valid_history
 from driftwarden.fleet.deployment.watched import WatchedStacks

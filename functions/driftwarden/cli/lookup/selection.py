@@ -37,9 +37,11 @@ from driftwarden.core.formatting.names import find_similar, format_count
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import PropertyPath, ResourceState, SeverityLevel, StackId, StackState
+from driftwarden.core.model import PropertyPath, ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
 from driftwarden.reports.description import FindingDetails
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES

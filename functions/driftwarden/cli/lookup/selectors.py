@@ -15,8 +15,9 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.names import suggest_names
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings

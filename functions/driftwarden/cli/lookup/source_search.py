@@ -13,8 +13,8 @@ from driftwarden.cli.lookup.coverage import SOURCE_NAMES, SearchCoverage
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateBucketNotFound, StateError, StateNotFound, UsageError
-from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.stack_query import ALL_REGIONS, is_pattern
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource

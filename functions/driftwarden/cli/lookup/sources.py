@@ -9,7 +9,7 @@ from driftwarden.cli.options import DriftAction
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.scan.sources import open_source
 
 

@@ -18,8 +18,8 @@ from driftwarden.core.errors import DriftwardenError, StateError, UsageError
 from driftwarden.core.finding_ids import find_stack, is_finding_id, is_id_part, is_stack_of
 from driftwarden.core.formatting.names import format_stack_name, join_names
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, format_choices, is_pattern
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE, UNMANAGED_STACK
 from driftwarden.state.selection import search_stacks
 from driftwarden.state.source import StackSource

@@ -9,7 +9,8 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import StackRef
 from driftwarden.scan.stack import build_unreadable_report
 
 MAX_CONCURRENT_LOADS: Final = 16

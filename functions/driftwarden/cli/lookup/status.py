@@ -14,7 +14,8 @@ from driftwarden.core.construct_paths import is_construct_path
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.managed_stacks import is_bootstrap_stack
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.log.event import FindingEvent
 from driftwarden.fleet.deployment.account_check import check_account
 from driftwarden.fleet.deployment.filters import StackFilter

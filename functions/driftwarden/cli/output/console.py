@@ -24,11 +24,11 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.safe_json import dumps, stream_json_array
 from driftwarden.core.formatting.wrapping import wrap_text
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.preview import format_preview, has_details
 from driftwarden.reports.text import format_report
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 if TYPE_CHECKING:
     from rich.progress import Progress

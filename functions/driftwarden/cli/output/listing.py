@@ -18,7 +18,7 @@ from rich.cells import cell_len
 
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.text import SEVERITY_STYLES
 
 _DEFAULT_WIDTH: Final = 80

@@ -8,7 +8,7 @@ from rich.console import Console
 
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.errors import UsageError
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 class RecordedOutput(ConsoleOutput):

@@ -18,9 +18,7 @@ from driftwarden.cli.lookup.rule_draft import (
     open_stack_control,
 )
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
-from driftwarden.cli.options import (
-    check_acceptance_reason,
-)
+from driftwarden.cli.options import check_acceptance_reason
 from driftwarden.cli.responses.proposal import (
     Proposal,
     ProposalResult,
@@ -38,13 +36,11 @@ from driftwarden.core.finding_ids import compute_finding_id, require_full_id
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
 from driftwarden.core.property_paths import is_within
+from driftwarden.core.stacks import StackId
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.reports.description import FindingDetails
-from driftwarden.reports.rule_text import (
-    format_ignore_rule,
-)
+from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
 from driftwarden.state.control import ControlStore

@@ -19,9 +19,7 @@ from driftwarden.cli.lookup.rule_draft import (
 )
 from driftwarden.cli.lookup.rule_matching import is_written_by
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
-from driftwarden.cli.options import (
-    require_rule_reason,
-)
+from driftwarden.cli.options import require_rule_reason
 from driftwarden.cli.responses.matches import find_matches, locate_rules
 from driftwarden.cli.responses.proposal import (
     Proposal,
@@ -40,15 +38,12 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import PropertyPath, SeverityLevel
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.description import Entry
-from driftwarden.reports.rule_text import (
-    format_author_rule,
-    format_creator_rule,
-    format_ignore_rule,
-)
+from driftwarden.reports.rule_text import format_author_rule, format_creator_rule, format_ignore_rule
 from driftwarden.resources.registry import get_declaration
 
 

@@ -14,8 +14,8 @@ from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
 from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.findings import SuppressionKind
-from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history

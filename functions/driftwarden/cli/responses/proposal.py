@@ -8,14 +8,12 @@ from dataclasses import dataclass, field
 from driftwarden.cli.lookup.rescan import rescan_stacks
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.options import (
-    normalize_expiry,
-)
+from driftwarden.cli.options import normalize_expiry
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.errors import PublishError, UsageError
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.reports.description import Entry, describe_edits
 

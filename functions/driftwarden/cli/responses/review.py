@@ -13,7 +13,7 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_time
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value

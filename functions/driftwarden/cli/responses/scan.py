@@ -6,7 +6,7 @@ from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.cli.lookup.rescan import run_scanner
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import DriftwardenError, iter_causes
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.deployment.watched import WatchedStacks
 
 

@@ -20,7 +20,8 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.pages.stacks import StackView

@@ -23,7 +23,7 @@ from driftwarden.cli.ui.frame import PageMessage, Site, get_field, require_reaso
 from driftwarden.cli.ui.tokens import TokenStore
 from driftwarden.core.errors import DriftwardenError, ExecutionFailedError
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.event import EventType
 from driftwarden.gate.seen_values import SeenValue
 from driftwarden.pages.history import HistoryRow

@@ -9,7 +9,7 @@ from driftwarden.cli.invocation import describe_error
 from driftwarden.cli.policies import advise_on_denial
 from driftwarden.cli.ui.frame import PageMessage
 from driftwarden.core.errors import CredentialsError, DriftwardenError, UnknownPlan, UsageError, iter_causes
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 
 class UnknownTargetError(UsageError):

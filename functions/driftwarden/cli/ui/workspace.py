@@ -16,7 +16,7 @@ from driftwarden.cli.options import DriftAction
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import CredentialsError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.event import EventType
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
 from driftwarden.fleet.deployment.lookup import Deployment
@@ -27,7 +27,7 @@ from driftwarden.pages.history import HistoryRow, index_requests, list_history_r
 from driftwarden.pages.stacks import StackView, list_stack_views
 from driftwarden.reports.storage.keys import EVENT_CACHE_KEY
 from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 _MAX_AGE: Final = timedelta(seconds=30)
 _GENERATED_SESSION: Final = re.compile(r"/botocore-session-\d+$")

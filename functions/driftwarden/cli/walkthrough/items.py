@@ -15,7 +15,8 @@ from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError
 from driftwarden.core.findings import Finding, StackReport
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value

@@ -18,7 +18,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.reports.description import Entry
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.offers import can_accept_with_another

@@ -11,7 +11,7 @@ from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.rules.properties import WILDCARD
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.scalars import parse_scalar
-from driftwarden.resources.schema import SchemaPath, Shape
+from driftwarden.resources.schema.types import SchemaPath, Shape
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.tags import is_tag_property
 

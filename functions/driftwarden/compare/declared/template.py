@@ -10,13 +10,12 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext
-from driftwarden.compare.rules.properties import WILDCARD
+from driftwarden.compare.rules.properties import WILDCARD, PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex
 from driftwarden.core.property_paths import get_value, map_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
-from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.siblings import list_or_empty
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.resources.registry import get_declaration
 

@@ -15,7 +15,7 @@ from driftwarden.compare.declared.schema_values import (
 )
 from driftwarden.core.model import Properties
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 
 
 def list_template_violations(schema: TypeSchema, properties: Properties) -> list[str]:

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import Properties, ResourceState
-from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.schema.types import SchemaPath
 
 
 def drop_uncaptured_fields(

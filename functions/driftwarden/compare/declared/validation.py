@@ -26,7 +26,7 @@ from driftwarden.compare.declared.schema_values import (
 from driftwarden.compare.rules.properties import WILDCARD
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import is_within
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 
 _EMPTY_VALUES: Final[tuple[Any, ...]] = (None, "", 0, [], {})

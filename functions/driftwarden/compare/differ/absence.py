@@ -9,9 +9,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_disabled, is_empty
 from driftwarden.compare.rules.explain import Verdict, trace_rule
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.core.property_paths import is_within

@@ -9,7 +9,7 @@ from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.siblings import ChainedLookup, ScalingRange, SiblingLookup
 
 

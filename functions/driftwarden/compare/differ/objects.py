@@ -7,13 +7,13 @@ from datetime import date
 from typing import Any
 
 from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import has_enabled_false, is_empty
 from driftwarden.compare.rules.explain import Verdict, record_decision
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
-from driftwarden.resources.schema import was_path_known
+from driftwarden.resources.schema.store import was_path_known
 
 
 def flatten_api_fields(prop: PropertyContext, value: Mapping[str, Any]) -> Mapping[str, Any]:

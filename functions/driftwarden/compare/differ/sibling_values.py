@@ -14,8 +14,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByKey, MatchOne, list_or_empty, refers_to

@@ -11,8 +11,8 @@ from typing import Any
 from driftwarden.compare.canonical.text import is_version_prefix
 from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.declared.template import TemplateView
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.explain import trace_rule
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.compare.values.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, Properties

@@ -18,9 +18,10 @@ from driftwarden.compare.differ.absence import is_unset
 from driftwarden.compare.differ.sibling_values import has_policy_resource
 from driftwarden.compare.differ.user_values import is_public_or_cross_account, looks_user_added
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext, name_rules
+from driftwarden.compare.rules import name_rules
 from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.compare.rules.explain import Verdict, record_decision, trace_elements
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import ListIndex

@@ -10,9 +10,9 @@ from driftwarden.compare.canonical.arns import ARN
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import get_statements, is_policy
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext, name_rules
+from driftwarden.compare.rules import name_rules
 from driftwarden.compare.rules.blocks import is_deeply_empty, is_disabled
-from driftwarden.compare.rules.properties import WILDCARD
+from driftwarden.compare.rules.properties import WILDCARD, PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 

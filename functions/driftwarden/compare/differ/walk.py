@@ -39,7 +39,6 @@ from driftwarden.compare.differ.stored_forms import (
     is_physical_name,
     is_within_declared_version,
 )
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_deeply_empty, is_disabled, is_empty
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import (
@@ -53,7 +52,7 @@ from driftwarden.compare.rules.explain import (
     trace_elements,
     trace_rule,
 )
-from driftwarden.compare.rules.properties import get_record_context
+from driftwarden.compare.rules.properties import PropertyContext, get_record_context
 from driftwarden.compare.values.documents import parse_documents
 from driftwarden.compare.values.equivalence import ValueComparator, is_inactive_setting
 from driftwarden.core.difference import Difference

@@ -12,12 +12,11 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.owners.sdk_values import apply_sdk_calls
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import trace_rule
-from driftwarden.compare.rules.properties import WILDCARD, get_record_context
+from driftwarden.compare.rules.properties import WILDCARD, PropertyContext, get_record_context
 from driftwarden.core.model import ABSENT, Properties, ResourceState
-from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ChainedLookup

@@ -29,8 +29,9 @@ from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.answer import combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import ForeignResource, Properties, ResourceState, StackRef
+from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_masked, is_hidden
 
 

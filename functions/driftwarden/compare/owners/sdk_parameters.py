@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.spec.converters import Converter

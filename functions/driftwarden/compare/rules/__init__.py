@@ -3,6 +3,6 @@
 Start at `properties.py`. `explain.py` records which rule accepted a value.
 """
 
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import get_root_context
 
-__all__ = ["PropertyContext", "get_root_context"]
+__all__ = ["get_root_context"]  # Only for scripts outside this repository.

@@ -17,7 +17,7 @@ from driftwarden.compare.rules import name_rules
 from driftwarden.compare.rules.type_rules import TypeRules, get_type_rules
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within
-from driftwarden.resources.schema import SchemaPath, Shape
+from driftwarden.resources.schema.types import SchemaPath, Shape
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.tags import is_tag_property

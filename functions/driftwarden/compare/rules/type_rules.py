@@ -9,7 +9,8 @@ from typing import Any
 
 from driftwarden.resources.read_coverage import list_covered, list_write_only
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema, list_unread_paths
+from driftwarden.resources.schema.store import get_schema, list_unread_paths
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.controllers import Controller
 from driftwarden.resources.spec.expansion import DefinedChildren
 from driftwarden.resources.spec.prop import Prop

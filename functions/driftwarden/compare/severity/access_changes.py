@@ -16,7 +16,8 @@ from driftwarden.compare.severity.rule import build_stricter_severity
 from driftwarden.compare.severity.security_groups import classify_acl_entry, classify_egress, classify_ingress
 from driftwarden.compare.severity.trails import classify_selectors
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Properties, Severity, SeverityLevel
+from driftwarden.core.model import Properties
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.resources.spec.siblings import list_or_empty
 
 _TRAFFIC_CLASSIFIERS: Final = {

@@ -11,9 +11,9 @@ from driftwarden.compare.severity.policies import extract_statements, get_condit
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import to_list
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_fields
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import SeverityLevel, Wording
 
 ACCESS_TAG: Final = build_severity(
     "C-TAGABAC", SeverityLevel.HIGH, Wording(consequence="access control or backups depend on this tag")

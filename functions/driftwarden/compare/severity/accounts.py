@@ -22,8 +22,7 @@ from driftwarden.compare.severity.policies import (
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE, Wording
+from driftwarden.core.severity import FOREIGN_ACCOUNT_RULE, Severity, SeverityLevel, Wording
 
 # The account is not named, because the value may be a secret.
 _FOREIGN_ACCOUNT: Final = build_severity(

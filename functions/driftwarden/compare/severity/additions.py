@@ -12,8 +12,8 @@ from driftwarden.compare.severity.policies import extract_statements, is_allow, 
 from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.formatting.names import lower_first
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 from driftwarden.resources.spec.children import Child, ChildCollection
 
 _CHILD: Final = build_severity("ADD-CHILD", SeverityLevel.MEDIUM, "a child resource was added")

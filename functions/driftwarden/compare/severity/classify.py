@@ -34,9 +34,9 @@ from driftwarden.compare.severity.rules import get_rules_for_path, get_severity_
 from driftwarden.compare.severity.values import LABELS, is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_leaves
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _ACCESS_PATH: Final = re.compile(r"Statement|Principal|Policy(Document|Arns)|Policies|Ingress|CidrIp|^Code\b")
 """Policies, traffic rules and code, which are rated by their contents instead of a rule for their path."""

@@ -6,7 +6,7 @@ import re
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from driftwarden.core.model import Severity
+from driftwarden.core.severity import Severity
 
 ACCESS_RULE: Final = re.compile(
     r"[API]-(?!LOCKOUT|DNS|CF-ORIGIN)|G-(?:PUBLIC|EXPOSE|ACCESS)|B-(?:LAMROLE|VPC|EXEC)"

@@ -9,8 +9,8 @@ from driftwarden.compare.severity.exposure import PolicyEdit
 from driftwarden.compare.severity.grants import classify_policies
 from driftwarden.compare.severity.rule import build_severity, matches_types
 from driftwarden.compare.severity.values import is_masked
-from driftwarden.core.model import ABSENT, Properties, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _POLICY_TYPES: Final = (
     "IAM::Policy IAM::RolePolicy IAM::UserPolicy IAM::GroupPolicy S3::BucketPolicy S?S::*Policy"

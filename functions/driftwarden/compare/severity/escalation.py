@@ -18,7 +18,7 @@ from driftwarden.compare.severity.policies import (
     matches_action,
 )
 from driftwarden.compare.severity.values import is_masked
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 _SINGLE_ACTIONS: Final = """
 iam:PutUserPolicy iam:PutGroupPolicy iam:PutRolePolicy iam:AttachUserPolicy iam:AttachGroupPolicy

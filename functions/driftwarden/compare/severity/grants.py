@@ -31,8 +31,8 @@ from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.trust_policies import classify_lost_denies, classify_trust_policy
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Properties, PropertyPath, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import Properties, PropertyPath
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _TRUST_POLICY: Final = "AssumeRolePolicyDocument"
 _POLICY_PROPERTY: Final = re.compile(r"(?:FileSystem|Session)?Policy(?:Document)?|ManagedPolicyArns")

@@ -15,8 +15,7 @@ from driftwarden.compare.severity.exposure import PolicyEdit
 from driftwarden.compare.severity.policies import Statement, applies_to_all_resources, get_actions, is_allow
 from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _IDENTITY_SERVICES: Final = ("AWS::IAM::", "AWS::SSO::")
 USER_POLICY: Final = build_severity(

@@ -48,8 +48,7 @@ from driftwarden.compare.severity.words import (
     is_off,
     to_snake_case,
 )
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _RESOURCE_SWITCH: Final = re.compile(r"(?:(\w+?)_(?:config_)?)??(?:is_)?(?:enabled?|active|status|state)")
 """`enabled`, `is_active` or `flow_status`. The group is what is switched: `flow`."""

@@ -29,7 +29,8 @@ from driftwarden.compare.severity.size import ZERO, get_leaf_property
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.compare.severity.words import compile_words, is_active, is_name, is_off, to_snake_case
-from driftwarden.core.model import ABSENT, UNKNOWN, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.severity import Severity, SeverityLevel
 
 _METADATA_RULE: Final = "C-TEXT"
 _GROUP_MEMBERSHIP_RULE: Final = "A-GROUP"

@@ -23,8 +23,8 @@ from driftwarden.compare.severity.size import rate_size
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_masked
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Properties, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import Properties
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 DEFAULT_WORDING: Final = Wording(published="behaviour may differ")
 DEFAULT_SEVERITY: Final = build_severity("G5", SeverityLevel.MEDIUM, DEFAULT_WORDING)

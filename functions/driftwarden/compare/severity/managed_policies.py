@@ -10,8 +10,7 @@ from driftwarden.compare.severity.grants import NARROWER, REMOVED_DENY
 from driftwarden.compare.severity.identity_policies import ADMIN, ESCALATION, USER_POLICY, WIDER
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import LEAKED_KEY_RULE, Wording
+from driftwarden.core.severity import LEAKED_KEY_RULE, Severity, SeverityLevel, Wording
 
 _RESTRICTIVE_POLICY_NAME: Final = re.compile("deny|quarantine|guardrail|mfa", re.IGNORECASE)
 """A managed policy's statements are not read, so only its name can show that it restricts."""

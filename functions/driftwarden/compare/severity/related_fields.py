@@ -10,9 +10,10 @@ from typing import Any, Final
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import is_enabled, is_unset, parse_number, to_list, to_text
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Properties, Severity, SeverityLevel
+from driftwarden.core.model import Properties
 from driftwarden.core.pairing import diff_lists
 from driftwarden.core.property_paths import get_value, iter_nodes, replace_value
+from driftwarden.core.severity import Severity, SeverityLevel
 
 _WIDER_EXPIRY: Final = build_severity("D-LIFE", SeverityLevel.HIGH, "a lifecycle rule deletes more objects")
 _EXPIRY_PATHS: Final = (

@@ -23,8 +23,7 @@ from driftwarden.compare.severity.policies import (
 )
 from driftwarden.compare.severity.policy_scope import find_uncovered
 from driftwarden.compare.severity.rule import build_severity
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _PUBLIC_CONTROLS: Final = {
     "AWS::SQS::QueuePolicy": "SQS.3",

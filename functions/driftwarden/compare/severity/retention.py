@@ -9,7 +9,7 @@ from typing import Final
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.values import parse_number
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 SHORTER_RETENTION: Final = build_severity(
     "D-RETENTION", SeverityLevel.HIGH, "retention is shortened, so older data may be deleted"

@@ -29,9 +29,10 @@ from driftwarden.compare.severity.preparation import fill_default, prepare_chang
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
-from driftwarden.core.model import ABSENT, Properties, SeverityLevel
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.siblings import list_or_empty
 

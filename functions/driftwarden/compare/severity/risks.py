@@ -19,7 +19,8 @@ from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.size import ZERO, rate_size
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import PropertyPath, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.core.severity import Severity, SeverityLevel
 
 _CAPACITY: Final = re.compile(r"Capacity|Count|Size|Concurren|Limit")
 """Quantities that stop a resource at zero. Templates often set others to zero, such as a threshold."""

@@ -11,8 +11,8 @@ from typing import Final
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.triggers import Trigger
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import Properties, PropertyPath, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import Properties, PropertyPath
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 from driftwarden.resources.skipped import EQUIVALENT_TYPES
 
 ANY_DEPTH: Final = "**"

@@ -10,8 +10,7 @@ from typing import Any, Final
 
 from driftwarden.compare.severity.rule import build_severity, build_stricter_severity
 from driftwarden.compare.severity.values import is_masked, is_narrower, is_public_range, parse_number
-from driftwarden.core.model import Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _ADMIN_PORTS: Final = (22, 3389)
 # From Security Hub control EC2.19. _EXTRA_RISKY_PORTS adds similar ports that the control omits.

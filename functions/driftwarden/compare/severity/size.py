@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.retention import shortens_retention
 from driftwarden.compare.severity.rule import build_severity
@@ -16,8 +16,8 @@ from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.tightening import classify_tightening
 from driftwarden.compare.severity.values import is_unset, parse_number
 from driftwarden.compare.severity.words import compile_words, to_snake_case
-from driftwarden.core.model import ABSENT, PropertyPath, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 
 _FACTOR: Final = 50
 _FAR_FROM_ZERO: Final = 1000

@@ -12,7 +12,7 @@ from base64 import b64decode
 from contextlib import suppress
 from typing import Final
 
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.inference import is_weakening
 from driftwarden.compare.severity.leaf_changes import LeafChange
@@ -22,7 +22,8 @@ from driftwarden.compare.severity.rules import get_rules_for_path
 from driftwarden.compare.severity.stricter_names import is_stricter_by_name
 from driftwarden.compare.severity.values import is_masked, to_text
 from driftwarden.compare.severity.words import compile_words, is_name, to_snake_case
-from driftwarden.core.model import PropertyPath, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath
+from driftwarden.core.severity import Severity, SeverityLevel
 
 _GENERAL_RULE: Final = "G5"
 """The rule id of a change that no specific rule covers."""

@@ -11,7 +11,7 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.compare.severity.rule import build_severity, build_stricter_severity
 from driftwarden.compare.severity.values import is_masked
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.resources.spec.siblings import list_or_empty
 
 _FEWER_EVENTS: Final = build_severity(

@@ -24,7 +24,7 @@ from driftwarden.compare.severity.policy_scope import find_uncovered, split_elem
 from driftwarden.compare.severity.resource_policies import SOURCE_CONDITION_KEYS, is_condition_removed
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.statements import split_principals
-from driftwarden.core.model import Severity, SeverityLevel
+from driftwarden.core.severity import Severity, SeverityLevel
 
 _CONDITION_KEYS: Final = SOURCE_CONDITION_KEYS | {"sts:externalid", "aws:multifactorauthpresent"}
 _WEB_IDENTITY_ACTION: Final = "sts:assumerolewithwebidentity"

@@ -12,7 +12,8 @@ from typing import Any, Final
 from driftwarden.compare.severity.inference import infer_unsafe_value
 from driftwarden.compare.severity.leaf_changes import LeafChange
 from driftwarden.compare.severity.rules import get_rules_for_path
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.severity import SeverityLevel
 
 _ANY_VALUE: Final = "any other value"
 

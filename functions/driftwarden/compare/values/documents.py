@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.string_rules import is_verbatim_text
 
 

@@ -25,10 +25,11 @@ from driftwarden.compare.canonical.policy import (
     omits_resource,
 )
 from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
-from driftwarden.compare.rules import PropertyContext, name_rules
+from driftwarden.compare.rules import name_rules
 from driftwarden.compare.rules.blocks import is_disabled, is_empty
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import Verdict, trace_rule
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.documents import parse_documents
 from driftwarden.compare.values.kms import is_same_key
 from driftwarden.compare.values.string_rules import (

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from difflib import get_close_matches
 
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 
 _MAX_KEY_LENGTH = 1024
 _MAX_LISTED = 5

@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 
 class AlertSettings(LenientModel):

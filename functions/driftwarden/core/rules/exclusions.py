@@ -5,7 +5,7 @@ from datetime import date, datetime
 from fnmatch import fnmatchcase
 
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 
 
 class Exclusion(LenientModel):

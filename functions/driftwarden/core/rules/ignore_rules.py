@@ -9,7 +9,8 @@ from typing import Any
 
 from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
-from driftwarden.core.model import PropertyPath, ResourceState, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.core.severity import SeverityLevel
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -50,12 +50,14 @@ from pydantic import (
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.sanitize import has_readable_text
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel, SourceKind
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.roles import parse_role
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
 from driftwarden.core.settings import StringFormat
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import decode_text
 from driftwarden.core.toml_file import find_line, parse_toml
 

@@ -23,8 +23,9 @@ from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, PropertyPath, ResourceState, SeverityLevel
+from driftwarden.core.model import Outcome, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import Notice

@@ -1,6 +1,6 @@
 """Announces once that a CloudFormation stack has failed. Its recovery needs no message."""
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import Notice, ScanReport
 

@@ -4,7 +4,8 @@ from typing import Final
 
 from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
-from driftwarden.core.model import Outcome, SeverityLevel
+from driftwarden.core.model import Outcome
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import RUNS_BEFORE_URGENT, Problem
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScanReport

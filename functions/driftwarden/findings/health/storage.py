@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Problem, StackFault
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScanReport

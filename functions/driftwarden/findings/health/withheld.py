@@ -9,7 +9,7 @@ from __future__ import annotations
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import WITHHELD_BY
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import Notice, ScanReport
 

@@ -13,7 +13,7 @@ from driftwarden.core.findings import UNKNOWN_AUTHOR
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.event import (
     ALREADY_RESTORED,
     SCAN_EVENTS,

@@ -8,8 +8,8 @@ from driftwarden.core.finding_ids import compute_finding_id, is_short_id
 from driftwarden.core.finding_status import Certainty
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.json_model import OptionalTime, Time
-from driftwarden.core.model import SeverityLevel, SourceKind, StackId
-from driftwarden.core.stacks import StackFieldsMixin
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackFieldsMixin, StackId
 from driftwarden.core.versioned import VersionedModel
 
 

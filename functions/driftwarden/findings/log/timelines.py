@@ -14,7 +14,7 @@ from typing import Final
 
 from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 
 

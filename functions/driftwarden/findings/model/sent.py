@@ -7,7 +7,7 @@ from typing import Annotated, Final, Self
 from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel, OptionalTime, Time
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.stored_dataclasses import StoredDataclass
 
 IN_DIGEST: Final = "digest"

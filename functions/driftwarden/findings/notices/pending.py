@@ -14,7 +14,7 @@ from typing import Final
 
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value

@@ -16,16 +16,16 @@ from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import UNKNOWN_AUTHOR
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.json_model import OptionalTime
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.reports.document import Notice
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.text.references import MASK
 
 _HASH_LENGTH: Final = 32
 

@@ -8,7 +8,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import EPOCH
 from driftwarden.core.json_model import LenientModel, OptionalTime, Time
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.findings.model.finding import has_valid_keys
 from driftwarden.findings.model.sent import SentLog

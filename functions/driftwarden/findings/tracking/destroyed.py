@@ -2,11 +2,8 @@
 
 from dataclasses import replace
 
-from driftwarden.core.model import SourceKind
-from driftwarden.findings.model.finding import (
-    FindingState,
-    TrackedFinding,
-)
+from driftwarden.core.stacks import SourceKind
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import ScanReport
 

@@ -7,20 +7,14 @@ from dataclasses import replace
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.core.model import SourceKind, StackId, StackRef
 from driftwarden.core.rules.exclusions import find_exclusion
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.fleet.deployment.lookup import has_own_name
-from driftwarden.fleet.deployment.status import (
-    EstateStatus,
-)
+from driftwarden.fleet.deployment.status import EstateStatus
 from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, list_source_stacks
 from driftwarden.fleet.discovery.sources import StateSource
-from driftwarden.fleet.report.document import (
-    StackRow,
-    UnreadableLocation,
-    UnwatchedItem,
-)
+from driftwarden.fleet.report.document import StackRow, UnreadableLocation, UnwatchedItem
 from driftwarden.state.keys import DEFAULT_PREFIX
 
 

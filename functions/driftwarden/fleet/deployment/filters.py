@@ -17,8 +17,8 @@ from driftwarden.core.construct_paths import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import complete_id, is_finding_id
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.storage.s3 import ReportBucket

@@ -9,7 +9,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import GateError, RoleNotAssumed
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.fleet.deployment.lookup import has_own_name
 from driftwarden.fleet.discovery.organization import SETUP_ADVICE, assume_organization_role
 from driftwarden.reports.storage.s3 import AWS_ERRORS

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core.errors import DriftwardenError, StackNotWatched
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
 from driftwarden.fleet.deployment.lookup import Deployment, StackScanTarget, translate_aws_errors
 from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.inventory import build_scan_request

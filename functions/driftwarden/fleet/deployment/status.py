@@ -17,8 +17,8 @@ from driftwarden.core.formatting.timestamps import (
     format_time,
     parse_timestamp,
 )
-from driftwarden.core.model import StackId
 from driftwarden.core.rules.exclusions import Exclusion, find_exclusion
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.report.collect import StoredResults, load_summaries

@@ -11,9 +11,8 @@ from driftwarden.core.errors import StackNotWatched
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
-from driftwarden.core.stacks import list_lineage
+from driftwarden.core.stacks import StackId, list_lineage
 from driftwarden.fleet.deployment.account_check import find_existing_stacks
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.fleet.discovery.inventory import StackInventory

@@ -17,7 +17,7 @@ from typing import Any
 
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.fleet.discovery.inventory import (
     DiscoveryFailure,
     FleetMember,

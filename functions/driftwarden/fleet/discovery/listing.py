@@ -23,8 +23,9 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, StateError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.installation import advise_change
-from driftwarden.core.model import REGION_PATTERN, SourceKind, StackRef
+from driftwarden.core.model import REGION_PATTERN
 from driftwarden.core.stack_query import is_pattern
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.reports.storage.keys import encode_segment
 from driftwarden.scan.sources import open_source

@@ -15,7 +15,6 @@ from typing import Annotated, Any
 from pydantic import BaseModel, Field, StringConstraints
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.settings import (
     TABLE_CONFIG,
     BucketName,
@@ -25,7 +24,7 @@ from driftwarden.core.settings import (
     RoleArn,
     StringFormat,
 )
-from driftwarden.core.stacks import list_lineage
+from driftwarden.core.stacks import SourceKind, StackRef, list_lineage
 
 ShortString = Annotated[str, StringConstraints(min_length=1, max_length=256)]
 RegionPattern = Annotated[str, StringFormat(r"[^,\s]{1,256}", "one region or pattern, such as `eu-*`")]

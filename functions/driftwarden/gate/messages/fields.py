@@ -11,7 +11,7 @@ from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.gate.documents import ResourceRevertResult, SentChange, shorten_id
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlanItem, PlannedRemoval

@@ -11,7 +11,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.gate.documents import SCHEMA_VERSION
 from driftwarden.gate.messages.console_links import build_execution_url
 from driftwarden.gate.messages.fields import MAX_NAME_LENGTH, MAX_TEXT_LENGTH, build_stack_fields

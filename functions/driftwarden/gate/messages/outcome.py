@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.gate.documents import SCHEMA_VERSION, Decision, RunOutcome, RunStatus
 from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
 from driftwarden.gate.messages.fields import (

@@ -9,7 +9,8 @@ from typing import Any, Final
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.description import describe_execution
 from driftwarden.gate.documents import RunOutcome, RunStatus
 from driftwarden.gate.messages.fields import MAX_TEXT_LENGTH, build_nested_input

@@ -8,7 +8,8 @@ from typing import Any
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import format_json
-from driftwarden.core.model import ABSENT, SourceKind, StackId
+from driftwarden.core.model import ABSENT
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.reports.description import ResourceName
 from driftwarden.reports.field_lines import NOT_SET, align_types, omit_repeated
 

@@ -14,8 +14,9 @@ from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, SourceKind
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, iter_leaves, overlaps
+from driftwarden.core.stacks import SourceKind
 from driftwarden.keep.template.changes import allows_replacement, requires_replacement
 from driftwarden.keep.template.declarations import DeclarationComparer
 from driftwarden.keep.template.draft import TemplateDraft
@@ -24,7 +25,7 @@ from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import KeepCandidate, build_replacement_refusal
 from driftwarden.keep.values.pairing import normalize
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 
 _MAX_NAMES: Final = 5
 _SHARED_SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Rules")

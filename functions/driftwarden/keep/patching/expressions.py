@@ -28,9 +28,9 @@ from driftwarden.keep.text.editing import TemplateOperation, TemplateText
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import build_secret_refusal
 from driftwarden.keep.values.pairing import normalize
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.entropy import is_opaque
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.template.evaluator import is_function
 from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.parser import has_no_echo

@@ -25,7 +25,7 @@ from driftwarden.keep.stack_names.identifiers import (
 from driftwarden.keep.stack_names.second_stack import GENERIC_VALUE, create_second_stack
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.template.expression_inputs import list_inputs
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.state.template.evaluator import list_variables
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME

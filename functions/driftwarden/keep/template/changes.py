@@ -8,9 +8,11 @@ from enum import Enum, auto
 from typing import Any, Final
 
 from driftwarden.compare.rules.elements import get_property
-from driftwarden.core.model import PropertyPath, ResourceState, SourceKind
+from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.core.stacks import SourceKind
 from driftwarden.resources.registry import get_declaration
-from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.skipped import EQUIVALENT_TYPES
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.state.template.identifiers import IMMUTABLE_NAME

@@ -17,7 +17,7 @@ from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.keep.template.next_values import NEW_VALUE
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.template.functions import to_text
 
 

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
@@ -27,7 +27,8 @@ from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import MASK, resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
+from driftwarden.secrets.text.references import MASK
 
 _DESCRIPTION: Final = ("Description",)
 _CDK_DESCRIPTION: Final = re.compile(r"(from|to) \S+:.+")

@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import get_property
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value
 

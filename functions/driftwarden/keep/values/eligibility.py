@@ -15,8 +15,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel, StackState
+from driftwarden.core.model import ABSENT, PropertyPath, StackState
 from driftwarden.core.property_paths import iter_leaves, iter_strings
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.resources.registry import get_declaration, list_watched_names

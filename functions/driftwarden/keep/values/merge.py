@@ -9,12 +9,12 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.undeclared import UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import has_unordered_elements
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import list_unpaired
 from driftwarden.core.property_paths import map_leaves

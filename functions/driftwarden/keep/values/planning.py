@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property, has_elements, replace_element
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.notifications.alert.classification import (

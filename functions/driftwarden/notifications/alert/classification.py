@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final, get_args
 
 from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE, combine_exit_codes
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Problem
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.model import AlertChange, AlertKind

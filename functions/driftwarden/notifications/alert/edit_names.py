@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.notifications.alert.model import AlertDocument, AlertEditNames, AlertFinding
 from driftwarden.notifications.alert.outline import Outline
 from driftwarden.notifications.alert.text import list_shown_blocks

@@ -15,7 +15,8 @@ from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import Severity, StackId
+from driftwarden.core.severity import Severity
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Problem
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.alert.findings import describe_finding

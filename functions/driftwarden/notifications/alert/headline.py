@@ -16,7 +16,7 @@ from driftwarden.core.errors import AwsUnavailable, RoleNotAssumed, StateNotFoun
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingState
 from driftwarden.notifications.alert.classification import get_severity, get_subject_tag
 from driftwarden.notifications.alert.entries import EntryBuilder, get_entry_update
@@ -25,11 +25,7 @@ from driftwarden.notifications.alert.model import AlertFinding
 from driftwarden.notifications.alert.notes import format_extent, is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Cause, Update
-from driftwarden.reports.description import (
-    HAS_ENDED,
-    PARTLY_UNDONE,
-    describe_end,
-)
+from driftwarden.reports.description import HAS_ENDED, PARTLY_UNDONE, describe_end
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.sentence import VALUE_PATH, format_name, format_property
 

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Finding
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import ConfirmedValue, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.causes import Update

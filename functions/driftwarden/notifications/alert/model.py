@@ -10,16 +10,14 @@ from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.json_model import JsonModel, OptionalTime, Time
-from driftwarden.core.model import ABSENT, NotComparedCause, SeverityLevel, SourceKind
+from driftwarden.core.model import ABSENT, NotComparedCause
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.summary import Summary
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.grouping import Grouping
 from driftwarden.reports.document import ScanSummary
-from driftwarden.reports.stored_dataclasses import (
-    StoredSeverity,
-    StoredStatus,
-    StoredSuppression,
-)
+from driftwarden.reports.stored_dataclasses import StoredSeverity, StoredStatus, StoredSuppression
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.notifications.causes import Update
 
 _ONGOING_CHANGES: Final = ("new", "changed", "raised", "unchanged")

@@ -10,7 +10,7 @@ from operator import attrgetter
 from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.alert.loader import AlertLoader

@@ -10,7 +10,7 @@ from typing import Final
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.notifications.alert.model import AlertCause, AlertDocument
 from driftwarden.notifications.alert.notes import format_extent
 from driftwarden.notifications.alert.text_entries import (
@@ -23,9 +23,7 @@ from driftwarden.notifications.alert.text_entries import (
     join_blocks,
     list_blocks,
 )
-from driftwarden.reports.description import (
-    describe_level,
-)
+from driftwarden.reports.description import describe_level
 from driftwarden.reports.display import format_levels
 from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
 

@@ -12,7 +12,8 @@ from driftwarden.core.exit_codes import CLEAN, DRIFTED, INCOMPLETE
 from driftwarden.core.finding_status import CERTAINTIES
 from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.notifications.alert.build import list_stack_groups
 from driftwarden.notifications.alert.entries import EntryLists
@@ -21,10 +22,7 @@ from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, 
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.lines import Line
 from driftwarden.notifications.digest.problems import ProblemGroup
-from driftwarden.reports.description import (
-    ResourceName,
-    describe_end,
-)
+from driftwarden.reports.description import ResourceName, describe_end
 from driftwarden.reports.sentence import format_name, format_property
 from driftwarden.reports.storage.location import ReportLocation
 

@@ -10,7 +10,7 @@ from typing import Final
 
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.render import build_attributes

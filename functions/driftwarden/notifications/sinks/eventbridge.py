@@ -16,7 +16,8 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.json_model import JsonModel, Time
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.base import Sink

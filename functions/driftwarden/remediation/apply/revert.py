@@ -19,8 +19,9 @@ from driftwarden.aws.denials import WriteAdvisor, advise_on_denied_write
 from driftwarden.core.advice import RESTORE_STATE
 from driftwarden.core.errors import StateError, StateUnreadable, UpdateFailed
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Properties, ResourceState, StackRef, StackState
+from driftwarden.core.model import Properties, ResourceState, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.remediation.apply.child_removal import RemovalClientFactory
 from driftwarden.remediation.apply.order import (
@@ -40,9 +41,10 @@ from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
-from driftwarden.secrets import LiveResolver, Redactor
-from driftwarden.state import LockOperation, StackLock
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.state.control import ControlStore
+from driftwarden.state.lock import LockOperation, StackLock
 from driftwarden.state.source import StackSource
 
 DEFAULT_CONCURRENCY: Final = 4

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
@@ -22,7 +22,8 @@ from driftwarden.core.property_paths import get_value, overlaps
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
 from driftwarden.scan.resource.expected import ExpectedState
-from driftwarden.secrets import ResolvedBaseline, build_finding
+from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 

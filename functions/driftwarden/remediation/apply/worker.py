@@ -27,7 +27,7 @@ from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.output.findings import redact_again
-from driftwarden.state import StackLock
+from driftwarden.state.lock import StackLock
 
 log = logging.getLogger(__name__)
 

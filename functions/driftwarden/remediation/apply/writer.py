@@ -31,7 +31,7 @@ from driftwarden.resources.spec.responses import ResourceDeletedError
 from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 

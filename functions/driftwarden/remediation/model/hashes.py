@@ -8,8 +8,8 @@ from typing import Any
 
 import orjson
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
@@ -19,8 +19,8 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.redacted import Redacted, RedactedPath
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
-from driftwarden.secrets import ResolvedBaseline, mask_value
-from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.secrets.output.findings import mask_value, strip_fingerprints
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 
 def compute_hash(value: Any) -> str:

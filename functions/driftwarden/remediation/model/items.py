@@ -12,9 +12,10 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.truncate import MAX_EXCERPT_LENGTH, format_excerpt
-from driftwarden.core.model import ABSENT, PropertyPath, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.versioned import ExtensibleModel
 from driftwarden.reports.field_lines import describe_undo, needs_fields
 from driftwarden.reports.stored_dataclasses import StoredWording

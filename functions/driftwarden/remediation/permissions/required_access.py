@@ -31,7 +31,8 @@ from driftwarden.remediation.permissions.write_permissions import (
 )
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.registry import get_update_handler
-from driftwarden.resources.schema import TypeSchema, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import TypeSchema
 from driftwarden.resources.spec.tags import is_tag_property
 
 _RESOURCE_POLICY_SERVICES: Final = ("kinesis:", "kms:")

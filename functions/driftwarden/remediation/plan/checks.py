@@ -13,8 +13,9 @@ from driftwarden.compare.severity.policies import extract_statements
 from driftwarden.compare.severity.revert_concerns import iter_concerns
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.imported import find_import_refusal

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.write.dry_run import DryRunner
 from driftwarden.remediation.write.sender import DryRunSender

@@ -16,7 +16,8 @@ from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.safeguards.declared_warnings import (
     list_effects,

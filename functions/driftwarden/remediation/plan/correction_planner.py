@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_property, has_elements
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
@@ -34,8 +34,8 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.undeclared_targets import find_held_data
-from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 _SERVICE_SID_PREFIXES: Final = ("AWSLogDelivery", "AWSCloudTrail", "AWSConfigBucket", "AWSConsole-")
 """Sid prefixes of the statements that log delivery, CloudTrail, Config and the console add to policies.

@@ -17,9 +17,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, TypeVar
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.changed_fields import OMITTED_KINDS, add_fields, find_unequal_fields
 from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.compare.severity.concerns import Mark
 from driftwarden.core.changed_fields import FieldPosition
@@ -27,8 +27,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
-from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.remediation.model.hashes import compute_redacted_hash, compute_values_hash
 from driftwarden.remediation.model.items import (
     DependentChange,
@@ -50,9 +51,9 @@ from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.undeclared_targets import has_replacement
-from driftwarden.secrets import MASK
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.secrets.text.references import MASK
 
 _Item = TypeVar("_Item", bound=PlanItem)
 

@@ -12,7 +12,7 @@ from driftwarden.resources.registry import can_recreate
 from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 
 
 def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> ResourceScanResult:

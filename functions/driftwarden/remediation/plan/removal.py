@@ -49,8 +49,8 @@ from driftwarden.remediation.write.scope import is_removal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.undeclared_targets import has_replacement
-from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 log = logging.getLogger(__name__)
 

@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import PlanContent, PlanRisk
 

@@ -44,8 +44,9 @@ from driftwarden.remediation.write.scope import is_written, list_written_paths
 from driftwarden.resources.registry import get_new_id_warning
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.text.references import MASK
 
 _REFUSAL_PRIORITY: Final = (RefusalKind.UPDATE_NOT_SUPPORTED, RefusalKind.REFUSED, RefusalKind.UNRESOLVABLE)
 _ACCEPTANCES_WARNING: Final = (

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.resources.property_changes import (
@@ -15,7 +16,8 @@ from driftwarden.resources.property_changes import (
     iter_changes,
 )
 from driftwarden.resources.registry import get_declared_properties
-from driftwarden.resources.schema import SchemaPath, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.resources.writability import differs_at
 

@@ -21,7 +21,7 @@ from driftwarden.core.errors import StateError, log_internal_error
 from driftwarden.core.model import ABSENT, LiveResource, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import has_masked
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -16,12 +16,13 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.compare.differ.sibling_values import list_owning_siblings, list_shared_lists
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import get_element, get_property, replace_element
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
-from driftwarden.core.model import ABSENT, ForeignResource, PropertyPath, ResourceState, SeverityLevel
+from driftwarden.core.model import ABSENT, ForeignResource, PropertyPath, ResourceState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.patterns import (

@@ -7,8 +7,7 @@ from typing import Any
 from driftwarden.core.difference import Difference
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import MASK
-from driftwarden.secrets.text.references import REFERENCE_PATTERN
+from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN
 
 
 def loses_masked_value(result: ResourceScanResult, difference: Difference, written: Any) -> bool:

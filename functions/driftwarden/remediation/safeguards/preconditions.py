@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_element_scaled
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
@@ -24,7 +24,7 @@ from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import select_reader, select_writer
-from driftwarden.resources.schema import SchemaPath
+from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Write
 from driftwarden.resources.writability import find_missing_write

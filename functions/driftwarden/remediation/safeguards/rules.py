@@ -18,9 +18,10 @@ from driftwarden.compare.severity.policies import extract_statements, is_allow
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, ResourceState, SecretText, SeverityLevel
+from driftwarden.core.model import ABSENT, ResourceState, SecretText
 from driftwarden.core.property_paths import map_leaves, overlaps
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.live_values import LiveValueChecker

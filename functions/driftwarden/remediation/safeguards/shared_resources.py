@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.duplicate_declarations import declares_value, find_duplicate_declarations
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties

@@ -11,7 +11,7 @@ from typing import Final
 
 from driftwarden.compare.compounds import combine_members
 from driftwarden.compare.declared.stack_tags import add_stack_tags
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.changed_fields import undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind, SuppressionKind
@@ -25,8 +25,8 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.trusted_values import is_trusted_value
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
-from driftwarden.secrets import resolve_baseline
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 
 SNAPSHOT_LABEL: Final = "the expected value comes from the snapshot, not from the template"
 

@@ -8,7 +8,7 @@ from typing import Final
 from driftwarden.core.advice import SOURCE_ADVICE
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 
 _MAX_NAMES: Final = 8
 

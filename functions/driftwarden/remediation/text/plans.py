@@ -14,8 +14,9 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, StackRef
+from driftwarden.core.model import ABSENT
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.remediation.accept import AcceptPlan
 from driftwarden.remediation.model.items import PlanItem, PlannedChange, PlannedRemoval
 from driftwarden.remediation.model.plan import (

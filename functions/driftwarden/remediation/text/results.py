@@ -11,7 +11,8 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import NotComparedCause, Outcome, StackRef
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.stacks import StackRef
 from driftwarden.remediation.apply.remaining import list_remaining_drift
 from driftwarden.remediation.model.jobs import RevertResult
 from driftwarden.remediation.model.plan import RefusalKind, RefusedResource

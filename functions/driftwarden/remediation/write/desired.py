@@ -11,13 +11,13 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.compare.owners.preserve import preserve_foreign_values
 from driftwarden.compare.owners.shared_property import list_shared_properties
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
@@ -26,8 +26,8 @@ from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceSta
 from driftwarden.remediation.write.element_matching import replace_masks_with_unknown
 from driftwarden.remediation.write.scope import limit_to_paths
 from driftwarden.remediation.write.value_merge import MergeNotes, ValueMerger
-from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_path.placeholders import Placeholder, find_new_placeholder
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 

@@ -22,7 +22,8 @@ from driftwarden.resources.spec.responses import NotAddressableError, ResourceDe
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.read.prefetch_cache import PrefetchCache
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import ResolvedBaseline, redact_request_values
+from driftwarden.secrets.output.request_values import redact_request_values
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 

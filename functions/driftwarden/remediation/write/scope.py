@@ -11,9 +11,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import (
     EntryIndex,
     get_element,

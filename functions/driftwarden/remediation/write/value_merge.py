@@ -18,15 +18,17 @@ from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.objects import selects_other_variant
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.remediation.write.element_matching import LiveElementFinder, replace_masks_with_unknown
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tags import is_aws_managed_tag
-from driftwarden.secrets import MASK, ResolvedBaseline, mask_value
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.output.findings import mask_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,14 +23,11 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import Outcome, PropertyPath, SeverityLevel, SourceKind
+from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.core.redacted import get_parent_path
-from driftwarden.reports.display import (
-    get_identifiers,
-    get_sides,
-    list_warnings,
-    sort_suppressed,
-)
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
+from driftwarden.reports.display import get_identifiers, get_sides, list_warnings, sort_suppressed
 from driftwarden.reports.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 

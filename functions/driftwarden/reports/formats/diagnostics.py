@@ -17,7 +17,7 @@ from driftwarden.aws.failures import Failure, mask_error_code
 from driftwarden.core.findings import Finding, Gap, ResourceResult, StackReport
 from driftwarden.core.model import PropertyPath
 from driftwarden.resources.registry import find_parent_type
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.version import __version__
 
 _OTHER_TYPE: Final = "other"

@@ -11,7 +11,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.display import format_difference, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.version import __version__

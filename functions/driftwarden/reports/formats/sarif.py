@@ -10,8 +10,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel
-from driftwarden.core.severity import Severity
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.reports.display import (
     format_description,
     format_gap,

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Final
 from urllib.parse import quote, unquote
 
-from driftwarden.core.model import StackId, StackRef
+from driftwarden.core.stacks import StackId, StackRef
 
 ACCOUNTS: Final = "accounts/"
 DIGEST_QUEUE: Final = "digest/queue/"

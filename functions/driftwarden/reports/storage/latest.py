@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.reports.storage.corrupt import preserve_invalid

@@ -15,7 +15,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import NO_SUCH_KEY_OR_DENIED_CODES, format_aws_error, get_error_code
 from driftwarden.core.errors import PublishError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import (

@@ -11,7 +11,8 @@ from dataclasses import replace
 from itertools import product
 from typing import Any
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

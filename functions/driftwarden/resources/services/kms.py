@@ -6,8 +6,9 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.property_paths import get_value, iter_strings
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import (
     AccountListing,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.attached_policies import parse_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import (

@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol, TypeAlias
 
-from driftwarden.core.model import Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType

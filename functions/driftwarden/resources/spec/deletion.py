@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import cache
 from typing import Any, Final
 
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 
 _DELETED_STATUS: Final = re.compile(
     r"(delet|terminat|disassociat)(ed|ing)|terminatedwitherrors|shuttingdown|deprovisioning"

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.resources.schema import Shape, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import Shape
 from driftwarden.resources.spec.converters import iso_time
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead

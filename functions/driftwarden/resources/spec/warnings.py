@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from driftwarden.core.keyed_lists import index_by
-from driftwarden.core.model import ABSENT, PropertyPath, SeverityLevel
+from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.siblings import list_or_empty
 
 CARRIES_TRAFFIC: Final = "the live value may carry traffic"

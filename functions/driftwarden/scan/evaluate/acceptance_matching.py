@@ -13,11 +13,11 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.child_definitions import matches_definition
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import (
     get_element,
     get_property,

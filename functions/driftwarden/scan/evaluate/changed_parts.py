@@ -18,8 +18,8 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_segment
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
-from driftwarden.secrets import MASK
 from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from fnmatch import fnmatchcase
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Severity, SeverityLevel
 from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import OverrideCheck

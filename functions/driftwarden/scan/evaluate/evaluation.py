@@ -32,18 +32,12 @@ from driftwarden.core.findings import (
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import make_unique
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import (
-    ABSENT,
-    NotComparedCause,
-    Outcome,
-    ResourceState,
-    Severity,
-    StackId,
-    StackState,
-)
+from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, ResourceState, StackState
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import NOT_SELECTED, ResourceSelector
+from driftwarden.core.severity import Severity
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.findings.model.author import Author
 from driftwarden.resources.registry import can_recreate, get_declaration, locate_in_parent

@@ -21,7 +21,8 @@ from driftwarden.core.finding_ids import complete_id, compute_finding_id, requir
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
-from driftwarden.core.model import ABSENT, StackId
+from driftwarden.core.model import ABSENT
+from driftwarden.core.stacks import StackId
 from driftwarden.reports.display import format_location
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK

@@ -21,14 +21,15 @@ from typing import Any
 
 from driftwarden.core.findings import Finding, Suppression
 from driftwarden.core.formatting.paths import Wildcard, format_path, matches_path, matches_segment
-from driftwarden.core.model import PropertyPath, SeverityLevel
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_scalars
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.scan.evaluate.changed_parts import ChangedPart, find_changed_parts
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.scan.evaluate.rule_log import RuleLog
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 class IgnoreMatcher:

@@ -16,11 +16,12 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.timestamps import format_timestamp, normalize_time
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.core.model import SeverityLevel, StackId
 from driftwarden.core.rules.alert_settings import AlertSettings
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, TrustedAccount
 from driftwarden.core.rules.rule_file import RuleFile
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.notices.rules import (
     RuleFileFacts,

@@ -9,19 +9,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from functools import cache
 
-from driftwarden.compare.rules.elements import (
-    get_property,
-    has_pairs,
-    has_unordered_elements,
-)
+from driftwarden.compare.rules.elements import get_property, has_pairs, has_unordered_elements
 from driftwarden.compare.severity.values import LABELS
 from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
-from driftwarden.core.model import PropertyPath, ResourceState, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_watched_names
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
 _ADDED_CHILD_RULE = "ADD-CHILD"

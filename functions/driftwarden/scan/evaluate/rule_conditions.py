@@ -14,7 +14,7 @@ from typing import Any
 from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.differ.list_order import ignores_order
 from driftwarden.compare.owners.child_definitions import ORDERED_FIELD
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.pairing import match_in_any_order

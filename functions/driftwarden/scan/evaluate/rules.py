@@ -32,9 +32,10 @@ from driftwarden.core.findings import (
 from driftwarden.core.formatting.paths import format_path, matches_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import NotComparedCause, ResourceState, Severity, SeverityLevel, StackState
+from driftwarden.core.model import NotComparedCause, ResourceState, StackState
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.model.author import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher

@@ -27,8 +27,8 @@ from driftwarden.aws.error_codes import (
 )
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
-from driftwarden.aws.validation import MalformedResponseError
 from driftwarden.aws.validation.checks import EMPTY_BODY
+from driftwarden.aws.validation.session import MalformedResponseError
 from driftwarden.core.advice import CHECK_DECLARATION
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, ResourceState

@@ -20,7 +20,7 @@ from driftwarden.compare.coverage import UNSUPPORTED_REASON
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.property_paths import iter_fields
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.secrets.by_path.aliases import get_property_context

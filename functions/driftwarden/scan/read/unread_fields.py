@@ -15,9 +15,8 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.properties import get_record_context
+from driftwarden.compare.rules.properties import PropertyContext, get_record_context
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.scan.read.context import ReadContext

@@ -17,7 +17,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.scan.read.children import ChildReadContext
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

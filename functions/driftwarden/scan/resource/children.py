@@ -23,7 +23,6 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.foreign_values import (
@@ -33,19 +32,14 @@ from driftwarden.compare.owners.foreign_values import (
     iter_declarations,
 )
 from driftwarden.compare.owners.uncertain_children import find_uncertain_children
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
 from driftwarden.core.findings import Gap, GapCause, Kind, ResourceResult, Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import (
-    ForeignResource,
-    NotComparedCause,
-    Outcome,
-    PropertyPath,
-    ResourceState,
-    Severity,
-)
+from driftwarden.core.model import ForeignResource, NotComparedCause, Outcome, PropertyPath, ResourceState
+from driftwarden.core.severity import Severity
 from driftwarden.core.unknown_values import has_masked
 from driftwarden.resources.spec.children import Child, ChildCollection, ParentType
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE

@@ -30,8 +30,9 @@ from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import ExpectedFrom, Gap
-from driftwarden.core.model import ResourceState, StateOrigin
+from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match_inline_code

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState, UnknownValue
@@ -24,9 +24,9 @@ from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
 from driftwarden.resources.spec.siblings import SiblingLookup
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
+from driftwarden.secrets.text.references import MASK
 
 Downloader: TypeAlias = Callable[[Mapping[str, str]], str]
 """Returns the deployed text of an S3 location. Raises ValueUnavailable."""

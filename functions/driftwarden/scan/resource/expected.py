@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.captured_masks import fill_masks
 from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.compare.declared.stack_tags import add_live_stack_tags
@@ -24,10 +23,8 @@ from driftwarden.compare.declared.template_alignment import align_template, loca
 from driftwarden.compare.declared.uncaptured_fields import drop_uncaptured_fields
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.attachments import find_captured_attachments
-from driftwarden.compare.rules.elements import (
-    get_property,
-    index_elements,
-)
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.elements import get_property, index_elements
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.three_way import find_contradictions
@@ -44,8 +41,9 @@ from driftwarden.core.property_paths import (
     replace_value,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.secrets import MASK, ResolvedBaseline
 from driftwarden.secrets.by_path.mask import merge_masks
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

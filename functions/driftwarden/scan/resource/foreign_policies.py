@@ -14,9 +14,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.owners.foreign_values import check_policy
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name

@@ -21,9 +21,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.safe_json import dumps, to_json_value
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings, map_leaves
-from driftwarden.secrets import ResolvedBaseline, mask_value
 from driftwarden.secrets.output.declaration_hashes import hash_value
-from driftwarden.secrets.output.findings import mask_path, strip_fingerprints
+from driftwarden.secrets.output.findings import mask_path, mask_value, strip_fingerprints
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.text.references import MASK
 
 SecretHasher: TypeAlias = Callable[[bytes], str | None]

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.model import Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value

@@ -16,8 +16,8 @@ from driftwarden.core.changed_fields import FieldKind, FieldPosition, narrow_to_
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, UNKNOWN, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.findings import exposes_credential

@@ -23,9 +23,9 @@ from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import to_display_value
 from driftwarden.scan.resource.trusted_values import is_trusted_value
 from driftwarden.scan.resource.watched import WatchedValues
-from driftwarden.secrets import ResolvedBaseline, build_finding
 from driftwarden.secrets.output.changed_fields import merge_fields
-from driftwarden.secrets.output.findings import mask_path
+from driftwarden.secrets.output.findings import build_finding, mask_path
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 if TYPE_CHECKING:
     from driftwarden.findings.model.finding import TrackedFinding

@@ -11,8 +11,8 @@ from datetime import datetime
 from functools import partial
 from typing import NamedTuple, Protocol
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps, is_editable
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
@@ -27,13 +27,13 @@ from driftwarden.core.model import (
     PropertyPath,
     ReadFailure,
     ResourceState,
-    Severity,
     StackState,
-    StateOrigin,
     UnsupportedResource,
 )
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import is_within, iter_strings, replace_value
+from driftwarden.core.severity import Severity
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.read.access import ReadAccess
@@ -65,10 +65,13 @@ from driftwarden.scan.resource.unique_values import UniqueValues
 from driftwarden.scan.resource.unread_secrets import record_read
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
-from driftwarden.secrets import ReferenceResolver, ResolvedBaseline, register_live_secrets, resolve_baseline
 from driftwarden.secrets.by_path.mask import SecretMask, merge_masks
+from driftwarden.secrets.output.collect import register_live_secrets
 from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
+from driftwarden.secrets.resolve.resolvers import ReferenceResolver
 
 
 class OverrideCheck(Protocol):

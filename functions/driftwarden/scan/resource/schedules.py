@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
 from driftwarden.compare.owners.children import ChildMatcher
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError

@@ -17,15 +17,16 @@ from typing import Any, Final
 
 from driftwarden.core.errors import StateError
 from driftwarden.core.exit_codes import is_incomplete
-from driftwarden.core.model import ResourceState, StackRef, StackState
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import iter_nodes
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import LiveResolver
 from driftwarden.secrets.output.collect import collect_recorded_credentials
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.text.references import may_contain_secrets
 

@@ -13,7 +13,6 @@ from itertools import zip_longest
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.elements import (
     get_element,
     get_property,
@@ -22,6 +21,7 @@ from driftwarden.compare.rules.elements import (
     replace_element,
     unwrap_pair,
 )
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.severity.values import is_unset
 from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import get_element_name

@@ -10,10 +10,11 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from driftwarden.compare.coverage import list_unneeded_paths
-from driftwarden.core.model import NotComparedCause, PropertyPath, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, PropertyPath, StackState
 from driftwarden.core.property_paths import is_within, iter_strings
+from driftwarden.core.stacks import StackRef
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
 

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.owners.foreign_values import check_candidates, iter_declarations
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
@@ -18,11 +18,7 @@ from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.attached_values import names_resource
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, list_or_empty
-from driftwarden.resources.spec.watched import (
-    CREATION_MARKER,
-    WatchedField,
-    is_same_marker_field,
-)
+from driftwarden.resources.spec.watched import CREATION_MARKER, WatchedField, is_same_marker_field
 from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.read.unmodeled import is_unmodeled_path
 

@@ -19,7 +19,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult

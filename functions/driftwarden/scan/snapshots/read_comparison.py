@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.property_paths import overlaps
-from driftwarden.resources.schema import get_schema_date
+from driftwarden.resources.schema.store import get_schema_date
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deploys.absorbed import mark_absorbed

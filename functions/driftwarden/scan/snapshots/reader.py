@@ -11,7 +11,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts, locate_history

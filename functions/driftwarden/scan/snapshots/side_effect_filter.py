@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.property_paths import overlaps
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.code import CODE_HASH
@@ -26,9 +26,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.storage.document import (
-    SideEffects,
-)
+from driftwarden.scan.snapshots.storage.document import SideEffects
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 
 if TYPE_CHECKING:

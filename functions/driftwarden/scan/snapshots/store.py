@@ -17,7 +17,8 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import StackId, StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.health.storage import SNAPSHOT, has_failed, has_problem
 from driftwarden.findings.lifecycle import restore_findings
 from driftwarden.findings.model.finding import FindingEnd, TrackedFinding

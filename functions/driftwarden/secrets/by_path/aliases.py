@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, PropertyPath
 

@@ -24,8 +24,10 @@ from typing import Any, Final, TypeVar
 from driftwarden.aws.console import decode_console_url
 from driftwarden.core.findings import RedactedResource, ResourceResult, StackReport, Suppression
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import PropertyPath, SecretText, Severity, StackRef
+from driftwarden.core.model import PropertyPath, SecretText
 from driftwarden.core.redacted import Redacted, RedactedPath, mark_redacted
+from driftwarden.core.severity import Severity
+from driftwarden.core.stacks import StackRef
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 from driftwarden.secrets.by_path.aliases import map_path_keys
 from driftwarden.secrets.by_value.encodings import generate_variants

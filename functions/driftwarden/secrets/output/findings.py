@@ -21,18 +21,11 @@ from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.changed_fields import WHOLE_VALUE, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    PropertyPath,
-    ResourceState,
-    SecretText,
-    SeverityLevel,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState, SecretText
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, prune
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
-from driftwarden.core.severity import Wording
+from driftwarden.core.severity import SeverityLevel, Wording
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
 from driftwarden.resources.registry import find_compound_at
 from driftwarden.secrets.by_form.credential_positions import is_in_secret_pair

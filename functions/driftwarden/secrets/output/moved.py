@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules import PropertyContext, get_root_context
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
 from driftwarden.secrets.by_path.mask import (

@@ -13,7 +13,8 @@ from typing import Any, Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import NotComparedCause, ResourceState, StackRef, StackState
+from driftwarden.core.model import NotComparedCause, ResourceState, StackState
+from driftwarden.core.stacks import StackRef
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.collect import register_recorded_secrets
 from driftwarden.secrets.resolve.fetch import (

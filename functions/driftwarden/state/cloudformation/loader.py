@@ -10,15 +10,15 @@ from datetime import datetime
 from typing import Any
 
 from driftwarden.aws.errors import find_fault
-from driftwarden.core.errors import StateError, StateNotFound
+from driftwarden.core.errors import StateError, StateNotFound, ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import map_leaves
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.resources import StackResources
-from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs, ValueUnavailable
+from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK, SECRET

@@ -16,15 +16,9 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import LockHeld, StateConflict, StateError, StateNotFound, StateUnreadable
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import (
-    FailedOperation,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import FailedOperation, ResourceState, StackState
 from driftwarden.core.stack_query import is_pattern
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.state.cloudformation.api import QuotaWaiter, StackApi
 from driftwarden.state.cloudformation.catalog import AttributeReader, StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from functools import cache, partial
 
 from driftwarden.core.errors import StateError, StateUnreadable
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys
 from driftwarden.state.lock import LockOperation, read_lock

@@ -15,7 +15,8 @@ from typing import Final
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.errors import StateNotFound
-from driftwarden.core.model import ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.cloudformation.api import StackApi

@@ -18,13 +18,15 @@ import orjson
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.credential_ids import CREDENTIAL_ID_TYPES, hash_credential_id
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import ForeignResource, Properties, ResourceState, StackRef, UnknownValue
+from driftwarden.core.model import ForeignResource, Properties, ResourceState, UnknownValue
+from driftwarden.core.stacks import StackRef
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE, get_lookup_type
-from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.collect import register_recorded_secrets
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.secrets.text.references import MASK
 
 ResourceRow: TypeAlias = tuple[
     str,  # The logical id.

@@ -11,7 +11,8 @@ from typing import Final
 
 from driftwarden.aws.error_codes import NO_REGION_ACCESS_CODES, get_error_code
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import ForeignResource, StackRef
+from driftwarden.core.model import ForeignResource
+from driftwarden.core.stacks import StackRef
 from driftwarden.state.ownership.summaries import DeclarationLoader, IndexOptions, StackSummaries
 
 LISTING_KEY: Final = ""

@@ -16,7 +16,7 @@ from pydantic import Field
 
 from driftwarden.core.answer import Answer
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.state.ownership.declarations import (
     NOT_LOADED,

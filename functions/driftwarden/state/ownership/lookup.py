@@ -18,7 +18,8 @@ from driftwarden.core.answer import NO, Answer
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError, ValueUnavailable
 from driftwarden.core.formatting.names import format_untrusted, truncate_list
-from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.keys import StateKeys

@@ -16,7 +16,7 @@ from typing import Final, Protocol
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import StackRef
+from driftwarden.core.stacks import StackRef
 from driftwarden.state.ownership.declarations import StackDeclarations
 from driftwarden.state.ownership.index_format import IndexContent
 from driftwarden.state.ownership.storage import IndexStorage

@@ -19,7 +19,8 @@ from driftwarden.core.errors import ResourceMissing, ValueUnavailable
 from driftwarden.core.model import ABSENT, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration, list_recorded_id_forms
-from driftwarden.resources.schema import Shape, TypeSchema, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import Shape, TypeSchema
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern, classify_id
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.core.errors import ValueUnavailable as ValueUnavailable  # noqa: PLC0414 - raised by lookups
+from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.spec.partition import get_url_suffix
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.state.template.evaluator import UNKNOWN_ZONES, Evaluator, is_function
 from driftwarden.state.template.inputs import NO_CONSUMER, Lookups
 from driftwarden.state.template.unknowns import SECRET, collapse, fill_unknowns

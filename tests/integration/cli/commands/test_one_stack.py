@@ -19,15 +19,10 @@ from driftwarden.cli.commands.scan.alerts import describe_alert
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, PublishError, UsageError
-from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.fleet.deployment.lookup import (
-    Deployment,
-    FleetScanTarget,
-    ScanTarget,
-    StackScanTarget,
-)
+from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.fleet.deployment.region_search import DescribedStack
 from driftwarden.fleet.deployment.scanners import invoke_scanner
 from driftwarden.reports.document import Notice, ScanReport

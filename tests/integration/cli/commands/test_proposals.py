@@ -23,7 +23,7 @@ from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import DriftwardenError, StateConflict, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.memory.acceptances import list_entries
 from tests.support.memory.watched_stack import WatchedCloudFormationStack, WatchedStack
 

@@ -12,24 +12,15 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import StateError
-from driftwarden.core.model import SourceKind, StackId
 from driftwarden.core.rules.authors import remove_authors
 from driftwarden.core.rules.exclusions import drop_expired
 from driftwarden.core.rules.rule_file import parse_rule_file
+from driftwarden.core.stacks import SourceKind, StackId
 from tests.support.cli.printed_commands import find_command
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
-from tests.support.memory.shops import (
-    EVERY_SCAN,
-    PUBLIC,
-    RULE,
-    STACKS,
-    Shops,
-    fleet,
-    new_fleet,
-    summarize,
-)
+from tests.support.memory.shops import EVERY_SCAN, PUBLIC, RULE, STACKS, Shops, fleet, new_fleet, summarize
 from tests.support.memory.watched_stack import (
     IGNORE_FILE,
     IGNORE_GROUP,

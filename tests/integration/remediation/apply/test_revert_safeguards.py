@@ -13,7 +13,7 @@ from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.correction_planner import CorrectionPlanner
 from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.state import StackLock
+from driftwarden.state.lock import StackLock
 from tests.support.reverts.sandbox import Sandbox
 
 SECRET = "Zq7c41be09d3f5a8x2"

@@ -17,7 +17,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.apply import writer
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.state import LockOperation
+from driftwarden.state.lock import LockOperation
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.sandbox import BUCKET, KEY, REF, REGION, Sandbox
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.bulk import ALLOW, DENY, add_records, list_items
 from tests.support.reverts.sandbox import BUCKET, REGION, Sandbox

@@ -12,7 +12,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.requests import Requests, capture_writes, stub_update
 from tests.support.scanners import make_record

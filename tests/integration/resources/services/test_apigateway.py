@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.safeguards.preconditions import find_blockers

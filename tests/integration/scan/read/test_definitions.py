@@ -17,8 +17,9 @@ import yaml
 from driftwarden.core.exit_codes import INCOMPLETE, compute_exit_code
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import replace_value
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from driftwarden.state.acceptances import hash_scope

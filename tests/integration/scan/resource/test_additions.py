@@ -17,7 +17,7 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
 from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.state import StateStore
+from driftwarden.state.store import StateStore
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.additions import (
     CASES,

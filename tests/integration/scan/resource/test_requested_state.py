@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source

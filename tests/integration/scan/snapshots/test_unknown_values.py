@@ -18,23 +18,18 @@ from hypothesis import strategies as st
 
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.safe_json import dumps
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    PropertyPath,
-    SeverityLevel,
-    SourceKind,
-    StackRef,
-    UnknownValue,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, UnknownValue
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.text import format_report
-from driftwarden.secrets import MASK, Redactor
 from driftwarden.secrets.by_path.mask import get_nested_value
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.text.references import MASK
 from scan_stack.comparison import Comparison, build_report
 from scan_stack.context import ScanContext
 from tests.support.handlers.scanner import ScannerHarness

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import StateConflict, StateError, StateNotFound
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.storage.keys import LATEST, build_latest_key, parse_stack_key
 from driftwarden.scan.read.quotas import RateLimiter

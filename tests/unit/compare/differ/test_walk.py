@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from driftwarden.compare import ComparisonResult
+from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT
 

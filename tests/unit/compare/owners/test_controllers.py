@@ -8,9 +8,11 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO, YES, Answer
-from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format

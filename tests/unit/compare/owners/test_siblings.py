@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonResult
+from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.model import ResourceState
 from tests.support.compare.siblings import SIBLING_CASES
 

@@ -18,9 +18,10 @@ from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.resources.registry import find_parent_type
-from driftwarden.resources.schema import list_known_types
+from driftwarden.resources.schema.store import list_known_types
 
 KEY = "arn:aws:kms:eu-west-1:111122223333:key/a"
 PAIRS: list[tuple[Any, Any]] = [

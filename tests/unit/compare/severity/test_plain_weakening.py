@@ -9,8 +9,9 @@ import pytest
 from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT
 from driftwarden.core.redacted import RedactedPath
+from driftwarden.core.severity import Severity, SeverityLevel
 
 SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
 INGRESS = 'EC2::SecurityGroup SecurityGroupIngress."tcp:22:0.0.0.0/0"'

@@ -9,7 +9,8 @@ import pytest
 
 from driftwarden.compare.severity.classify import classify_change
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import SeverityLevel
 
 OWN_ACCOUNT = {
     "Effect": "Allow",

@@ -9,13 +9,9 @@ import pytest
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import compute_exit_code
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import (
-    DeletedResource,
-    ReadFailure,
-    ResourceState,
-    SeverityLevel,
-)
+from driftwarden.core.model import DeletedResource, ReadFailure, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.text import format_report
 from tests.support.scanners import make_record, scan_offline

@@ -12,8 +12,8 @@ from driftwarden.compare.severity.classify import StackClassifier, classify_chan
 from driftwarden.compare.severity.rule import build_severity
 from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
-from driftwarden.core.severity import Wording
+from driftwarden.core.model import ABSENT
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
 from driftwarden.reports.stored_dataclasses import StoredSeverity
 
 PUBLIC_TCP = {"IpProtocol": "tcp", "CidrIp": "0.0.0.0/0"}

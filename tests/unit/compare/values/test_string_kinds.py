@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonResult
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.context import ComparisonResult
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.compare.values.string_rules import get_value_kind
 from tests.support.compare.string_properties import (
     ACCOUNT,

@@ -11,7 +11,8 @@ import pytest
 from driftwarden.core.evidence import Observation
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SeverityLevel, SourceKind
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.authors.recording import MAX_REVISIONS, track_authors
 from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.findings.model.finding import (

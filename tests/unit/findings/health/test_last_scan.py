@@ -8,7 +8,7 @@ from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.findings.health.scan_times import summarize_scan
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.reports.builders import make_report, make_resource
 
 

@@ -11,7 +11,8 @@ import pytest
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.core.model import Outcome, SourceKind, StackId
+from driftwarden.core.model import Outcome
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.health.faults import track_faults
 from driftwarden.findings.health.outage import OutageTracker, StackHealth

@@ -11,7 +11,9 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, Gap, GapCause, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import NotComparedCause, Outcome, Severity, SeverityLevel, SourceKind
+from driftwarden.core.model import NotComparedCause, Outcome
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory

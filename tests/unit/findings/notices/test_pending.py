@@ -7,7 +7,9 @@ from typing import Any
 
 from driftwarden.core.findings import WITHHELD_BY, Gap, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.model import Outcome, ResourceState, SeverityLevel, StateOrigin, UnknownValue
+from driftwarden.core.model import Outcome, ResourceState, UnknownValue
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.health.coverage import track_coverage
 from driftwarden.findings.health.failed_stacks import track_failure

@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.storage.scan_lease import LeaseAcquired, LeaseHeld, acquire_lease, release_lease
 
 STACK = StackId("111122223333", "us-east-1", "Shop~Payments", SourceKind.CDKD)

@@ -14,7 +14,7 @@ from coordinate_fleet.problems import track_discovery
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import SourceKind, StackId, StackRef
+from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.comparison import InventoryChanges, refresh_inventory

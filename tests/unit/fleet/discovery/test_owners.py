@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.fleet.discovery.owners import get_owner_from_tag
 
 TEAM_TAGS = [{"Key": "team", "Value": "shop"}]

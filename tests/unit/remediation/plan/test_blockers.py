@@ -8,8 +8,8 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState

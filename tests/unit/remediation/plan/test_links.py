@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.plan.links import find_linked_resources
 from tests.support.findings.severities import make_severity
 from tests.support.reverts.offline import scan

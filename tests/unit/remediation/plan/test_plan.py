@@ -14,7 +14,7 @@ from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResourcePlan
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.secrets import resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from tests.support.reverts.planning import expect_refusal, expect_resolved, expect_step, plan_subject
 from tests.support.scanners import make_scanner, rescan_offline
 

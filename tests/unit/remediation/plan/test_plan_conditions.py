@@ -10,9 +10,10 @@ from unittest.mock import MagicMock, Mock
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, SeverityLevel
+from driftwarden.core.model import ABSENT
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.redacted import PrintedPath
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.model.items import PlannedChange, PlannedRemoval, RemovalMethod
 from driftwarden.remediation.model.plan import (
     PlanContent,
@@ -29,7 +30,7 @@ from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 FOLLOW_UP = "another step is needed after the revert"
 PUBLIC = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}

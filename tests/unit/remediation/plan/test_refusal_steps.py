@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
 from driftwarden.gate.messages.fields import build_plan_entries
 from driftwarden.gate.messages.refusals import add_next_steps

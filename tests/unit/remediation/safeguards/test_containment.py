@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.selector import SELECT_ALL
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanContent, PlanScope, RefusalKind
 from driftwarden.remediation.plan.planner import plan_resource, plan_stack

@@ -13,7 +13,8 @@ from botocore.exceptions import ConnectionClosedError
 from driftwarden.core.answer import Answer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, SecretText, SeverityLevel
+from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, SecretText
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.masked_values import loses_masked_value, restores_masked_value
 from driftwarden.remediation.safeguards.model import Safeguard

@@ -14,7 +14,7 @@ from driftwarden.remediation.write.cloud_control.patch import Patch, build_patch
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.resources.registry import get_declared_properties, list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from tests.support.reverts.patches import apply_operations

@@ -8,20 +8,13 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext
-from driftwarden.core.model import (
-    ABSENT,
-    NotComparedCause,
-    PropertyPath,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.core.model import ABSENT, NotComparedCause, PropertyPath, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.remediation.write.desired import DesiredProperties, build_desired
-from driftwarden.secrets import OfflineResolver, resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 REFERENCE = "{{resolve:secretsmanager:db:SecretString:password}}"
 RESOLVED = "hunter22"

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.preconditions import find_blockers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from driftwarden.resources.schema import get_schema, list_known_types
+from driftwarden.resources.schema.store import get_schema, list_known_types
 
 
 def test_public_types_are_included() -> None:

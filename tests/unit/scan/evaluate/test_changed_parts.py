@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from tests.support.reverts.planning import expect_resolved, plan_subject
 from tests.support.scan.elements import SECRET, pair
 from tests.support.scan.ignore_rules import FUNCTION, ignore, is_quiet, scan

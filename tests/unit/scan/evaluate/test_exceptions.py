@@ -15,9 +15,10 @@ import driftwarden
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding, Kind, StackReport
-from driftwarden.core.model import ABSENT, Severity, SeverityLevel
+from driftwarden.core.model import ABSENT
 from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.rule_checks import list_rule_ids, rate_rule
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions

@@ -10,11 +10,12 @@ import pytest
 
 from driftwarden.core.findings import DriftPolicy, RedactedResource, ResourceResult, StackReport
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.evaluate.evaluation import add_identifiers
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 
 REFERENCE = "{{resolve:secretsmanager:db}}"
 SECRET = "correct-horse/battery+staple"

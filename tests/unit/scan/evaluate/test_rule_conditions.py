@@ -8,9 +8,10 @@ import pytest
 
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import PropertyPath, Severity, SeverityLevel
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.core.rules.ignore_rules import FileRule
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 
 ONE, TWO, THREE = (f"arn:aws:iam::{digit * 12}:root" for digit in "123")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from driftwarden.compare.severity.rules import RULES
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.scan.evaluate.rule_checks import rate_rule
 
 

@@ -9,7 +9,8 @@ import pytest
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.findings import Gap, RedactedResource, StackReport, Suppression, SuppressionKind
-from driftwarden.core.model import NotComparedCause, Severity, SeverityLevel
+from driftwarden.core.model import NotComparedCause
+from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Timeline

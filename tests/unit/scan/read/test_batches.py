@@ -11,7 +11,8 @@ from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings

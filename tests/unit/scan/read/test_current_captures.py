@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.split import find_differences
 from driftwarden.core.model import ResourceState
 from tests.support.reverts.requests import stub_update

@@ -11,7 +11,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource
 from driftwarden.remediation.permissions.actions import list_called_services, list_read_actions
 from driftwarden.resources.registry import get_declaration, list_types
-from driftwarden.resources.schema import get_schema
+from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.pending import is_changing_status
 from driftwarden.resources.spec.types import ResourceType

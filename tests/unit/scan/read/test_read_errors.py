@@ -9,7 +9,7 @@ from botocore.client import BaseClient
 from botocore.exceptions import EndpointConnectionError, ParamValidationError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.validation import MalformedResponseError
+from driftwarden.aws.validation.session import MalformedResponseError
 from driftwarden.core.model import LiveResource, ReadFailure, ResourceState
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource

@@ -8,24 +8,17 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.findings import DriftPolicy
-from driftwarden.core.model import (
-    NotComparedCause,
-    Outcome,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.secrets import OfflineResolver
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from tests.support.resources.responses import REGION, StubResponses
 
 TOKEN = "{{resolve:ssm:/shop/api}}"

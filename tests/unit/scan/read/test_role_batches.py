@@ -10,7 +10,8 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.model import Outcome, ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.scan.states import scan_states
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.difference import Difference
 from driftwarden.resources.services.autoscaling.group import AUTO_SCALING_GROUP
 from driftwarden.resources.services.s3.bucket import BUCKET

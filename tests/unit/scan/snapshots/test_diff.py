@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import DriftPolicy, ExpectedFrom
-from driftwarden.core.model import UNKNOWN, Acceptance, CurrentOutputs, FailedOperation, Outcome, StateOrigin
+from driftwarden.core.model import UNKNOWN, Acceptance, CurrentOutputs, FailedOperation, Outcome
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker

@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import DeletedResource, SourceKind, StackId
+from driftwarden.core.model import DeletedResource
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.storage.keys import build_history_key
 from tests.support.memory.fixtures import memory_environment

@@ -11,10 +11,10 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, PropertyPath
-from driftwarden.secrets import ResolvedBaseline
 from driftwarden.secrets.by_form.credential_positions import find_secret_value_field, is_in_secret_pair
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_form.names import is_credential_name, is_secret_variable
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.scanners import make_record
 from tests.support.tables import table
 

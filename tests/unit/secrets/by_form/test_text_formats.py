@@ -8,7 +8,9 @@ import pytest
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.secrets import Redactor, register_live_secrets, resolve_baseline
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.collect import register_live_secrets
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.text.embedded import parse_json_document
 from tests.support.scanners import make_scanner
 from tests.support.secrets.builders import build_findings

@@ -12,9 +12,11 @@ from driftwarden.core.model import ResourceState
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
-from driftwarden.secrets import Redactor, mask_value, resolve_baseline
 from driftwarden.secrets.by_value.hashes import HashMatcher, hash_secret
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.findings import mask_value
 from driftwarden.secrets.output.moved import mask_moved_secrets
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from tests.support.scanners import make_scanner, rescan_offline
 
 KEY, SECRET = b"k" * 32, "Blue7-Harbor-Quartz-91"

@@ -13,9 +13,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.secrets import Redactor, ResolvedBaseline, register_live_secrets
 from driftwarden.secrets.by_value.parts import extract_interpolated_secrets, split_secret
-from driftwarden.secrets.output.collect import collect_recorded_credentials
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.collect import collect_recorded_credentials, register_live_secrets
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.scanners import make_record
 from tests.support.tables import table
 

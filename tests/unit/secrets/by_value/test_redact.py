@@ -27,9 +27,12 @@ from driftwarden.core.findings import (
     SuppressionKind,
 )
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import ABSENT, Outcome, SecretText, Severity, SeverityLevel, SourceKind, StackRef
-from driftwarden.core.severity import Wording
-from driftwarden.secrets import Redactor, ResolvedBaseline, build_finding
+from driftwarden.core.model import ABSENT, Outcome, SecretText
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.text.entropy import is_distinctive
 from tests.support.scanners import make_record
 from tests.support.tables import table

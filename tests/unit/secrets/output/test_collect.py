@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import ResourceState
-from driftwarden.secrets import ResolvedBaseline, redact_request_values, register_live_secrets
-from driftwarden.secrets.output.collect import collect_recorded_credentials
+from driftwarden.secrets.output.collect import collect_recorded_credentials, register_live_secrets
+from driftwarden.secrets.output.request_values import redact_request_values
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 from tests.support.scanners import make_record
 from tests.support.secrets.builders import FakeResolver, build_state

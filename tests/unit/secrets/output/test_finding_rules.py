@@ -7,16 +7,8 @@ from typing import Any
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    Properties,
-    ResourceState,
-    SecretText,
-    Severity,
-    SeverityLevel,
-)
-from driftwarden.core.severity import LEAKED_KEY_RULE
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SecretText
+from driftwarden.core.severity import LEAKED_KEY_RULE, Severity, SeverityLevel
 from driftwarden.secrets.by_path.mask import FULL_MASK, SecretMask
 from driftwarden.secrets.output.findings import (
     build_finding,

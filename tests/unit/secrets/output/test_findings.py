@@ -11,7 +11,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, NotComparedCause
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import ResolvedReference, UnresolvedReference
 from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_findings

@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import UNKNOWN, NotComparedCause, SecretText, StackState
-from driftwarden.secrets import OfflineResolver, ResolvedBaseline, resolve_baseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from tests.support.scanners import make_record
 
 PW = "{{resolve:secretsmanager:pw}}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from driftwarden.core.model import StackState
-from driftwarden.secrets import get_required_reads
+from driftwarden.secrets.resolve.required_reads import get_required_reads
 from tests.support.scanners import make_record
 
 ARN = "arn:aws:secretsmanager:us-east-2:111122223333:secret:db-AbCdEf"

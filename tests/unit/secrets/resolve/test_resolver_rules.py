@@ -10,8 +10,8 @@ from unittest.mock import Mock, patch
 import pytest
 
 from driftwarden.core.model import Properties, Provenance, ResourceState
-from driftwarden.secrets import OfflineResolver, resolve_baseline
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import (
     Resolution,
     ResolvedReference,
@@ -19,7 +19,7 @@ from driftwarden.secrets.resolve.fetch import (
     UnresolvedReference,
 )
 from driftwarden.secrets.resolve.required_reads import get_needed_tokens, get_required_reads
-from driftwarden.secrets.resolve.resolvers import LiveResolver
+from driftwarden.secrets.resolve.resolvers import LiveResolver, OfflineResolver
 from tests.support.scanners import make_record
 from tests.support.secrets.builders import build_state
 from tests.support.tables import table

@@ -16,8 +16,9 @@ from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import NotComparedCause, StackState
-from driftwarden.secrets import LiveResolver, resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
+from driftwarden.secrets.resolve.resolvers import LiveResolver
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.scanners import make_record

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from driftwarden.secrets import Redactor
+from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.text.entropy import (
     estimate_entropy,
     is_distinctive,

@@ -12,23 +12,15 @@ from typing import Any
 
 import orjson
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.coverage import find_gaps
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import (
-    ABSENT,
-    Outcome,
-    PropertyPath,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import ABSENT, Outcome, PropertyPath, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.formats.cdkd import serialize_change
 from driftwarden.reports.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
@@ -36,14 +28,11 @@ from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.secrets import (
-    OfflineResolver,
-    ResolvedBaseline,
-    build_finding,
-    register_live_secrets,
-    resolve_baseline,
-)
-from driftwarden.secrets.output.collect import register_recorded_secrets
+from driftwarden.secrets.output.collect import register_live_secrets, register_recorded_secrets
+from driftwarden.secrets.output.findings import build_finding
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 log = logging.getLogger(__name__)
 

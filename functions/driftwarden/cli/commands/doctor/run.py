@@ -22,12 +22,8 @@ from driftwarden.core.errors import ConfigurationError, CredentialsError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.installation import advise_change
-from driftwarden.fleet.deployment.lookup import (
-    FleetScanTarget,
-    StackScanTarget,
-    find_deployment,
-)
-from driftwarden.resources.schema import get_schema_date
+from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.resources.schema.store import get_schema_date
 
 _STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})
 _MAX_SCHEMA_AGE_DAYS: Final = 90

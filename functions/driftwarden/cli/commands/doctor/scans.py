@@ -14,7 +14,7 @@ from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.installation import advise_change
-from driftwarden.core.model import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.reports.document import ScanReport

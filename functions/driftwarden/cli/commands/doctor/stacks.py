@@ -17,7 +17,7 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.installation import advise_change
 from driftwarden.core.managed_stacks import is_bootstrap_stack
-from driftwarden.core.model import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX

@@ -27,7 +27,7 @@ from driftwarden.cli.options import (
     stack_regions_option,
 )
 from driftwarden.core.errors import UsageError
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.reports.formats import FORMATS
 
 _OUTPUT_FORMATS: Final = ("text", "json", *FORMATS, "diagnostics")

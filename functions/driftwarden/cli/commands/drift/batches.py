@@ -10,7 +10,8 @@ from typing import Final
 from driftwarden.cli.lookup.states import MAX_CONCURRENT_LOADS, load_states
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import StackRef
 from driftwarden.scan.settings import ScanSettings
 
 RESOURCES_PER_BATCH: Final = 2_000

@@ -23,9 +23,11 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code, is_fully_compared
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.model import Outcome, SeverityLevel, StackId
+from driftwarden.core.model import Outcome
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.reports.display import format_levels, list_warnings
 from driftwarden.reports.formats import FORMATS, render_chunks
 from driftwarden.reports.summary_line import format_summary

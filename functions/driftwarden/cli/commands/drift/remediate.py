@@ -25,7 +25,8 @@ from driftwarden.core.errors import ConfigurationError, DriftwardenError, StateU
 from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import Outcome, StackRef, StackState
+from driftwarden.core.model import Outcome, StackState
+from driftwarden.core.stacks import StackRef
 from driftwarden.remediation.accept import accept, is_acceptable, plan_accept
 from driftwarden.remediation.apply.revert import format_unreadable_state
 from driftwarden.remediation.text.names import format_stack

@@ -22,8 +22,9 @@ from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import ResourceResult, StackReport
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path, matches_path
-from driftwarden.core.model import Outcome, PropertyPath, StackRef
+from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind

@@ -23,9 +23,9 @@ from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import StackReport, UndeclaredMode
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.stack_query import is_pattern
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import build_unreadable_report
 

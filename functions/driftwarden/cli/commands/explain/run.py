@@ -44,17 +44,11 @@ from driftwarden.core.findings import Finding, StackReport
 from driftwarden.core.formatting.names import format_untrusted, join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_time
-from driftwarden.core.model import (
-    NotComparedCause,
-    Outcome,
-    ResourceState,
-    StackId,
-    StackRef,
-    StackState,
-)
+from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stack_query import StackQuery, is_pattern
+from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
@@ -68,7 +62,7 @@ from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
-from driftwarden.secrets import mask_value
+from driftwarden.secrets.output.findings import mask_value
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket", "ignore_file")

@@ -15,15 +15,11 @@ from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, PublishError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.formatting.timestamps import (
-    format_time,
-    get_current_time,
-    is_before,
-)
+from driftwarden.core.formatting.timestamps import format_time, get_current_time, is_before
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.health.outage import list_outage_stacks
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory

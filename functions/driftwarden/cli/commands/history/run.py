@@ -21,7 +21,8 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
-from driftwarden.core.model import SeverityLevel, StackId
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.description import EventEntry, describe_events, sort_events
 from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log

@@ -19,7 +19,7 @@ from driftwarden.cli.options import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 
 @dataclass(frozen=True, kw_only=True)

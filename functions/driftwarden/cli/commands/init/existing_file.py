@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from pydantic import BaseModel
 
-from driftwarden.core.model import SourceKind, StackRef
 from driftwarden.core.stack_query import ALL_REGIONS
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import FleetDefinition, RegionPattern
 
 

@@ -23,9 +23,10 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound, UsageError
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.core.model import StackState
 from driftwarden.core.settings import SUBSCRIBER_FORMAT
 from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, is_pattern
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.text_files import read_text, replace_text
 from driftwarden.core.toml_file import parse_toml
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment

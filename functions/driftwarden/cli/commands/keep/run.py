@@ -29,8 +29,9 @@ from driftwarden.core.errors import DriftwardenError, StateError, UsageError
 from driftwarden.core.exit_codes import is_fully_compared, is_incomplete
 from driftwarden.core.findings import ResourceResult, StackReport, SuppressionKind
 from driftwarden.core.formatting.lines import StyledLine
-from driftwarden.core.model import StackRef, StackState
+from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.core.stacks import StackRef
 from driftwarden.core.text_files import read_text, replace_text
 from driftwarden.keep.advice import is_generated
 from driftwarden.keep.diff import format_diff

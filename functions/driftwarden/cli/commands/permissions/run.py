@@ -11,7 +11,8 @@ from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.session import create_session
 from driftwarden.core.errors import ValueUnavailable
-from driftwarden.core.model import ResourceState, SourceKind, StackState
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind
 from driftwarden.remediation.permissions.actions import (
     ASSET_READS,
     CLOUD_CONTROL_READ,
@@ -34,7 +35,7 @@ from driftwarden.remediation.permissions.write_permissions import (
 from driftwarden.resources.skipped import should_read
 from driftwarden.resources.spec.expansion import parse_s3_location
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.secrets import get_required_reads
+from driftwarden.secrets.resolve.required_reads import get_required_reads
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
 
 

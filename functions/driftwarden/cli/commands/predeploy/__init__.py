@@ -20,7 +20,7 @@ from driftwarden.cli.options import (
     scanner_data_options,
     stack_region_option,
 )
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 UNDETERMINED: Final = 2
 """Exit code if the effect of the deploy is unknown, which includes every error."""

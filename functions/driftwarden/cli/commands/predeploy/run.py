@@ -20,7 +20,8 @@ from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, StateNotFound, UsageError
 from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.core.model import SourceKind, StackRef, StackState
+from driftwarden.core.model import StackState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.predeploy.assembly import STACK_NAME, read_assembly, read_template_file, select_new_stacks
 from driftwarden.predeploy.change_sets import read_change_set
 from driftwarden.predeploy.check import check_deployment

@@ -15,7 +15,7 @@ from driftwarden.cli.options import (
     source_option,
     stack_region_option,
 )
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 
 _reason_option = click.option("--reason", required=True, help="Reason to store in the audit record.")
 

@@ -15,8 +15,8 @@ from driftwarden.core.construct_paths import contains_construct, is_construct_pa
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id, is_id_part, require_full_id
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.gate.documents import shorten_id

@@ -20,9 +20,9 @@ from driftwarden.cli.options import ControlOptions, list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateConflict
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.model import SourceKind
 from driftwarden.core.rules.authors import remove_authors
 from driftwarden.core.rules.rule_file import RuleFile, parse_rule_file
+from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment.lookup import StackScanTarget
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem

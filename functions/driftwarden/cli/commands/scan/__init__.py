@@ -15,7 +15,7 @@ from driftwarden.cli.options import (
     region_filter_option,
     source_option,
 )
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 
 
 @dataclass(frozen=True, kw_only=True)

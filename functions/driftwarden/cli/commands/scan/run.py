@@ -29,8 +29,8 @@ from driftwarden.core.exit_codes import CLEAN, INCOMPLETE, combine_exit_codes
 from driftwarden.core.finding_ids import complete_id, is_finding_id
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import StackId
 from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors

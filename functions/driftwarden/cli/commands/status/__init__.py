@@ -20,7 +20,7 @@ from driftwarden.cli.options import (
     region_filter_option,
     scanner_data_options,
 )
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -24,14 +24,11 @@ from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.fleet.deployment.status import EstateStatus, find_unused_rules, load_status
-from driftwarden.fleet.report.document import (
-    FleetReport,
-    UnreadableLocation,
-)
+from driftwarden.fleet.report.document import FleetReport, UnreadableLocation
 from driftwarden.fleet.report.edits import StackEdit, describe_total, list_stack_edits
 from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.pages.download import download_pages

@@ -17,7 +17,7 @@ from driftwarden.core.finding_status import format_earlier_writers
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.fleet.report.document import StackRow
 from driftwarden.fleet.report.edits import StackEdit, sort_edits

@@ -17,7 +17,7 @@ from driftwarden.remediation.permissions.actions import (
 )
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration, list_types
-from driftwarden.resources.schema import get_schema, get_schema_date, list_known_types
+from driftwarden.resources.schema.store import get_schema, get_schema_date, list_known_types
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, is_skipped
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType

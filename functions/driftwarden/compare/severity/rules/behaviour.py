@@ -8,7 +8,7 @@ from typing import Final
 from driftwarden.compare.severity import directions, triggers
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.values import to_text
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 _ROOT_USER: Final = re.compile(r"(?:root|0+)(?::.*)?", re.IGNORECASE)
 

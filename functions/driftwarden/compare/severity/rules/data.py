@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.compare.severity import directions, triggers
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.values import parse_number
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 _RETENTION_PATHS: Final = "BackupRetentionPeriod SnapshotRetentionLimit AutomatedSnapshotRetentionPeriod"
 _DATABASE_TYPES: Final = "RDS::* DocDB::* Neptune::* Redshift::* ElastiCache::*"

@@ -8,7 +8,7 @@ from typing import Any, Final
 from driftwarden.compare.severity import triggers
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.values import is_unset
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 _AWS_KEY: Final = re.compile(r"(?:^|[:/])alias/aws/|^(?:sse-s3|aes256|aws_owned)$", re.IGNORECASE)
 """A key that AWS manages or owns, such as `alias/aws/sqs` or `AES256`."""

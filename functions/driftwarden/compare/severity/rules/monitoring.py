@@ -8,7 +8,7 @@ from typing import Final
 from driftwarden.compare.severity import directions, triggers
 from driftwarden.compare.severity.rule import BuiltinRule
 from driftwarden.compare.severity.values import parse_number
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 _MAX_RETENTION_DAYS: Final = 3653
 """The highest `retentionInDays` in the API reference of PutRetentionPolicy."""

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.compare.severity import directions, triggers
 from driftwarden.compare.severity.rule import BuiltinRule
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 
 RULES: Final = (
     BuiltinRule(

@@ -23,7 +23,8 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import escape_pointer_token, get_value, replace_value
 from driftwarden.remediation.write.cloud_control.write_only import ModelNotes, WriteOnlyRestorer
 from driftwarden.resources.registry import get_declared_properties, get_update_handler
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 from driftwarden.resources.spec.warnings import UpdateWarning

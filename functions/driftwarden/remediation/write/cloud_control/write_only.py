@@ -26,7 +26,7 @@ from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within
 from driftwarden.core.unknown_values import is_hidden
-from driftwarden.resources.schema import SchemaPath, Shape, TypeSchema
+from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.secrets.by_path.placeholders import find_new_placeholder

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from operator import itemgetter
 from typing import Final
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

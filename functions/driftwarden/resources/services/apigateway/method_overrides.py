@@ -9,20 +9,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import Properties, SeverityLevel
+from driftwarden.core.model import Properties
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.services.apigateway.method_settings import (
     ALL_METHODS,
     METHOD_SETTINGS,
     identify_method_setting,
     normalize_method_key,
 )
-from driftwarden.resources.services.apigateway.shared import (
-    REST_API,
-)
+from driftwarden.resources.services.apigateway.shared import REST_API
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, Removal
-from driftwarden.resources.spec.converters import (
-    to_camel_case,
-)
+from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.writes import Write
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     AccountListing,
     Child,

@@ -9,7 +9,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.keyed_lists import pair_by_name
-from driftwarden.resources.schema import Shape, get_schema
+from driftwarden.resources.schema.store import get_schema
+from driftwarden.resources.schema.types import Shape
 from driftwarden.resources.spec.converters import (
     Converter,
     ConvertFunction,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.core.model import SeverityLevel
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from driftwarden.core.model import ResourceState, SeverityLevel
+from driftwarden.core.model import ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.spec.attached_policies import parse_statements
 from driftwarden.resources.spec.children import (

@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from driftwarden.core.model import Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (
     Child,
     ChildCollection,

@@ -10,7 +10,8 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState, SeverityLevel
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType

@@ -25,9 +25,10 @@ from driftwarden.core.formatting.timestamps import (
     parse_timestamp,
     shift_timestamp,
 )
-from driftwarden.core.model import PropertyPath, ResourceState, SourceKind, StackRef, StackState
+from driftwarden.core.model import PropertyPath, ResourceState, StackState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import get_value
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory

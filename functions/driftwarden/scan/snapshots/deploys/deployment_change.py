@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference

@@ -35,7 +35,7 @@ from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder, Orig
 from driftwarden.scan.snapshots.storage.document import FailureSnapshot, FailureValue, ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
 from driftwarden.scan.snapshots.values.deployments import identify_resource
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 _UNCERTAIN: Final = (
     "the failed operation may explain a difference, and no readable stack event shows what it deployed; "

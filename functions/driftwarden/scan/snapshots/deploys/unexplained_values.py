@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
-from driftwarden.compare import ComparisonContext, compare
+from driftwarden.compare.comparison import compare
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
@@ -23,7 +24,7 @@ from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison, is_filled_in
 from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_outside_capture
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 class EarlierValues(NamedTuple):

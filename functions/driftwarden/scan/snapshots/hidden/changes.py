@@ -32,9 +32,11 @@ from driftwarden.scan.snapshots.hidden.values import (
     is_removed,
 )
 from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
-from driftwarden.secrets import OfflineResolver, ResolvedBaseline, resolve_baseline
 from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 
 @dataclass(frozen=True)

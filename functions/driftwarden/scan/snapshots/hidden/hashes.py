@@ -25,8 +25,8 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.hidden.values import HiddenValue
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
-from driftwarden.secrets import MASK
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -20,11 +20,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind

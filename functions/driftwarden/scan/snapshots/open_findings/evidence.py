@@ -19,8 +19,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import DeployMask, Evidence, Expectation, Observation
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.paths import format_path, parse_path
-from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, Severity
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.severity import Severity
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -37,8 +38,8 @@ from driftwarden.scan.snapshots.open_findings.pending_children import find_moved
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
 from driftwarden.scan.snapshots.values.edited_fields import hash_edited_fields
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_value.public_texts import is_plain_name, iter_texts
+from driftwarden.secrets.text.references import MASK
 
 
 class _PreviousFinding(NamedTuple):

@@ -28,8 +28,8 @@ from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
+from driftwarden.secrets.text.references import MASK
 
 _KEY_ID_DIGITS: Final = 8
 _VALUE_DIGITS: Final = 24

@@ -16,7 +16,7 @@ from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: SecretHasher) -> str:

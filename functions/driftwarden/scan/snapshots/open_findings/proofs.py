@@ -32,7 +32,8 @@ from driftwarden.scan.snapshots.open_findings.expectations import may_attach
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue, get_enclosing_value
 from driftwarden.scan.snapshots.values.edited_fields import has_undeclared_edit
 from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
-from driftwarden.secrets import MASK, resolve_baseline
+from driftwarden.secrets.resolve.baseline import resolve_baseline
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -6,7 +6,7 @@ corrupt.
 
 from __future__ import annotations
 
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.document import Notice
 from driftwarden.reports.storage.conditional import create_object, put_if_unchanged

@@ -15,7 +15,7 @@ from typing import Any
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PublishError, StateError
-from driftwarden.core.model import StackId
+from driftwarden.core.stacks import StackId
 from driftwarden.reports.storage.keys import build_snapshot_key
 from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -23,12 +23,11 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import list_relatives
 from driftwarden.scan.resource.unread_secrets import mark_as_known, mask_possible_secrets
 from driftwarden.scan.snapshots.storage.document import MAX_SECRET_HASHES, StackSnapshot, parse_snapshot
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_value.hashes import HashMatcher, get_secret_length, hash_secret
 from driftwarden.secrets.by_value.parts import split_secret
 from driftwarden.secrets.output.findings import MASKED_VALUE
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
-from driftwarden.secrets.text.references import may_contain_secrets
+from driftwarden.secrets.text.references import MASK, may_contain_secrets
 
 log = logging.getLogger(__name__)
 

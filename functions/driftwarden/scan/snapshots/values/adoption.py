@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
@@ -22,7 +22,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -11,22 +11,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
-from driftwarden.compare.rules.elements import (
-    replace_element,
-)
+from driftwarden.compare.rules.elements import replace_element
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import index_entries
-from driftwarden.core.model import (
-    Properties,
-    PropertyPath,
-    ResourceState,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import Properties, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.resources.registry import get_read_formats
-from driftwarden.resources.schema import get_schema_date
+from driftwarden.resources.schema.store import get_schema_date
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, DeployStamp, ResourceSnapshot
 from driftwarden.scan.snapshots.values.template_change import count_declared_fields

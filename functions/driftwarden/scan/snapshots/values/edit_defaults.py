@@ -26,7 +26,7 @@ from driftwarden.scan.snapshots.values.undeclared_values import (
     is_outside_capture,
     read_undeclared_values,
 )
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True)

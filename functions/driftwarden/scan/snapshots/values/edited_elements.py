@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.differ.walk import ResourceDiffer
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.changed_fields import NO_INDEX, FieldKind, undo_fields
 from driftwarden.core.difference import Difference

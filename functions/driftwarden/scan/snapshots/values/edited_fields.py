@@ -19,9 +19,9 @@ from driftwarden.core.pairing import list_unpaired
 from driftwarden.core.property_paths import get_value, iter_leaves, iter_strings
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.values.undeclared_values import is_object_list
-from driftwarden.secrets import MASK
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
 from driftwarden.secrets.output.declaration_hashes import hash_value
+from driftwarden.secrets.text.references import MASK
 
 
 def hash_edited_fields(item: Difference, encoder: ValueEncoder) -> tuple[str, ...]:

@@ -16,7 +16,7 @@ from driftwarden.core.property_paths import get_value
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.storage.document import OpenFinding
-from driftwarden.secrets import mask_value
+from driftwarden.secrets.output.findings import mask_value
 
 
 def record_open_finding(path: PropertyPath, difference: Difference, encoder: ValueEncoder) -> OpenFinding:

@@ -13,9 +13,9 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.blocks import is_false_or_empty
 from driftwarden.compare.rules.elements import get_property, has_elements
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import index_entries

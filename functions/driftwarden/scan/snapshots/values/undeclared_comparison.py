@@ -14,9 +14,9 @@ from dataclasses import replace
 from datetime import date
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.rules.explain import PathDecision, Verdict
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
@@ -34,7 +34,7 @@ from driftwarden.scan.snapshots.values.undeclared_values import (
     is_outside_capture,
     read_undeclared_values,
 )
-from driftwarden.secrets import MASK
+from driftwarden.secrets.text.references import MASK
 
 
 class UndeclaredComparison:

@@ -16,13 +16,13 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare import ComparisonContext
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.objects import is_new_field
 from driftwarden.compare.differ.undeclared import is_generated_id
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import PropertyContext
 from driftwarden.compare.rules.blocks import is_deeply_empty
+from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState

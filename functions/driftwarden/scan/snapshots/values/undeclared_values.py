@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules import PropertyContext, get_root_context
 from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.compare.values.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState

@@ -7,19 +7,10 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare import ComparisonContext
+from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.findings import DriftPolicy
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    NotComparedCause,
-    Outcome,
-    ResourceState,
-    SourceKind,
-    StackRef,
-    StackState,
-    StateOrigin,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Outcome, ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResolvedStep
 from driftwarden.scan.read.access import ReadAccess
@@ -28,7 +19,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
-from driftwarden.secrets import OfflineResolver
+from driftwarden.secrets.resolve.resolvers import OfflineResolver
 from tests.support.resources.responses import REGION, ResourceReader, StubResponses, assert_live
 
 ERROR = {"Error": {"ErrorCode": "AccessDeniedException", "Message": "not authorized to perform kms:Decrypt"}}

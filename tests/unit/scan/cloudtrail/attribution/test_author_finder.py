@@ -7,7 +7,8 @@ from typing import Any
 from unittest.mock import Mock
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
-from driftwarden.core.model import ResourceState, SourceKind, StackRef
+from driftwarden.core.model import ResourceState
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.findings.model.parts import Attribution
 from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import ResourceState, SourceKind, StackRef, StackState, StateOrigin
+from driftwarden.core.model import ResourceState, StackState
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.scan.cloudtrail.attribution.operations import is_access_change
 from driftwarden.scan.cloudtrail.change_events.matching import match_writes
 from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, build_resource_index

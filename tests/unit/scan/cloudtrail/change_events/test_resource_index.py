@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import Mock, patch
 
-from driftwarden.core.model import SourceKind
+from driftwarden.core.stacks import SourceKind
 from driftwarden.scan.cloudtrail.change_events.resource_index import (
     ResourceIndex,
     hash_mentioned_identifiers,

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, StateOrigin
+from driftwarden.core.model import ABSENT
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChange
 from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding

@@ -10,7 +10,8 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import Severity, SeverityLevel, StateOrigin
+from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.scan.cloudtrail.event_history import EventHistoryError
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
 from driftwarden.scan.snapshots.storage.document import SideEffects

@@ -14,7 +14,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause
 from driftwarden.scan.snapshots.hidden.changes import HiddenChanges, excuse_unavailable, find_hidden_changes
 from driftwarden.scan.snapshots.hidden.hashes import HashChecker
 from driftwarden.scan.snapshots.hidden.values import index_hidden_values
-from driftwarden.secrets import ResolvedBaseline
+from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.scan.snapshots import (
     FUNCTION,
     NO_KEY,

@@ -11,7 +11,8 @@ from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks, SourceKind, StackRef
+from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks
+from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
 from tests.support.scan.snapshots import BY_OTHER_STACK, HASHER, NO_KEY, ROLE, Scan

@@ -11,16 +11,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Expectation, Observation
 from driftwarden.core.findings import DriftPolicy, Gap, Kind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.core.model import (
-    ABSENT,
-    UNKNOWN,
-    ForeignResource,
-    OtherStacks,
-    SeverityLevel,
-    SourceKind,
-    StackRef,
-    StateOrigin,
-)
+from driftwarden.core.model import ABSENT, UNKNOWN, ForeignResource, OtherStacks
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
 from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker, ResourceLocator

@@ -12,7 +12,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError, StateError
 from driftwarden.core.findings import StackReport
-from driftwarden.core.model import Acceptance, NotComparedCause, StackId, UnreadableRow
+from driftwarden.core.model import Acceptance, NotComparedCause, UnreadableRow
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.reports.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key

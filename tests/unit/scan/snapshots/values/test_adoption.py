@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.core.model import SeverityLevel
 from driftwarden.core.rules.ignore_rules import SeverityRule
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources import registry
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record

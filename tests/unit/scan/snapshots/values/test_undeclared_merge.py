@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules import get_root_context
+from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import UNKNOWN

@@ -12,7 +12,7 @@ from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import UNKNOWN, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.resources import registry
-from driftwarden.resources.schema import was_path_known
+from driftwarden.resources.schema.store import was_path_known
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
 from tests.support.scan.captures import SOURCES, WatchedResource

@@ -9,7 +9,8 @@ import pytest
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
-from driftwarden.core.model import ABSENT, StateOrigin
+from driftwarden.core.model import ABSENT
+from driftwarden.core.stacks import StateOrigin
 from driftwarden.scan.snapshots.deploys.absorbed import mark_absorbed, restore_absorbed
 from driftwarden.scan.snapshots.origin import Origin, OriginKind
 from driftwarden.scan.snapshots.storage.document import (
