@@ -38,8 +38,8 @@ from botocore.response import StreamingBody
 from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
-from driftwarden.core.installation import advise_change
 from driftwarden.core.stacks import StackId, list_lineage
 from driftwarden.core.text_files import read_text
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors

@@ -18,7 +18,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.cli.lookup import source_search
-from driftwarden.core.installation import DEPLOYED_ENV_VAR
+from driftwarden.core.deployment_settings import DEPLOYED_ENV_VAR
 from driftwarden.fleet.deployment import region_search
 from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
 from driftwarden.scan.cloudtrail import event_history
@@ -148,7 +148,7 @@ def cache_folder() -> Path:
 
 
 @pytest.fixture
-def config_file_installation(monkeypatch: pytest.MonkeyPatch) -> None:
+def config_file_deployment(monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the advice of a function that `make deploy` created."""
     monkeypatch.setenv(DEPLOYED_ENV_VAR, "true")
 

@@ -24,6 +24,7 @@ from coordinate_fleet.run_alerts import send_run_alerts
 from coordinate_fleet.sender import FleetSender
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.timestamps import (
     format_optional_timestamp,
@@ -33,7 +34,6 @@ from driftwarden.core.formatting.timestamps import (
     normalize_time,
     parse_timestamp,
 )
-from driftwarden.core.installation import advise_change
 from driftwarden.core.stacks import StackId
 from driftwarden.fleet.discovery.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.discovery.inventory import FleetMember, MemberAccounts, StackInventory

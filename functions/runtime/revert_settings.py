@@ -16,9 +16,9 @@ from pydantic.alias_generators import to_camel
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.core.arns import get_arn_account
+from driftwarden.core.deployment_settings import READER_ROLE_NAME, advise_change
 from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
-from driftwarden.core.installation import READER_ROLE_NAME, advise_change
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.stacks import SourceKind, StackId, StackRef

@@ -19,7 +19,7 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import StackState
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.health.storage import StorageErrors
-from driftwarden.findings.tracking.evidence import ScanInputs
+from driftwarden.findings.tracking.indexed_scan import ScanInputs
 from driftwarden.fleet.discovery.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport

@@ -10,7 +10,7 @@ from driftwarden.core.evidence import Observation
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model import DeletedResource, ResourceState, StackState
 from driftwarden.findings.model.finding import TrackedFinding
-from driftwarden.findings.tracking.evidence import ScanInputs
+from driftwarden.findings.tracking.indexed_scan import ScanInputs
 from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
 from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.read.api import read_resource

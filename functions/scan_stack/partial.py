@@ -34,7 +34,7 @@ from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext
 
 MAX_POSTPONEMENTS: Final = len(POSTPONE_MINUTES)
-"""After this many postponements, the scan runs even during a deployment."""
+"""After this many postponements, the scan runs even during a deploy."""
 _SETTINGS: Final = ScannerSettings.model_fields.keys() - {"source"}
 _MAX_WAIT_MINUTES: Final = 120
 """An hourly schedule with its flexible window. With a rarer one, every event starts a scan."""
@@ -90,7 +90,7 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHist
         for name in (*sorted(deferred_ids), *document.side_effects, *sorted(awaited_ids))
     ]
     repeated = []
-    if document.during_deployment:
+    if document.during_deploy:
         repeated = [write.model_copy(update={"is_urgent": False}) for write in event.touched]
     writes += repeated
     if not writes or not event.changes_queue:
@@ -109,10 +109,10 @@ def schedule_rescan(event: ScanEvent, document: ScanReport, history: FindingHist
 
 
 def _is_deferred(finding: TrackedFinding, document: ScanReport) -> bool:
-    """Return whether a deployment may explain a finding, and another scan can tell."""
+    """Return whether a deploy may explain a finding, and another scan can tell."""
     if finding.is_scan_health or not finding.revisions.pending_since:
         return False
-    return bool(document.during_deployment) or finding.state is not FindingState.UNKNOWN
+    return bool(document.during_deploy) or finding.state is not FindingState.UNKNOWN
 
 
 def check_scan_needed(context: ScanContext) -> None:
@@ -206,7 +206,7 @@ def _note_waiting_event(context: ScanContext, reason: str) -> None:
 
 
 def postpone_if_deploying(event: ScanEvent, deploying: str) -> None:
-    """Raise `ScanSkipped` if a partial scan should wait for a deployment to update the state.
+    """Raise `ScanSkipped` if a partial scan should wait for a deploy to update the state.
 
     cdkd deploys with ordinary requests, so its own writes can look like a person's urgent ones.
     """

@@ -81,7 +81,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore) -> Comparison:
     Resources that are not read shortly before the function's timeout are reported as not compared.
 
     Raises:
-        ScanSkipped: A partial scan must wait for a deployment, or has nothing to read.
+        ScanSkipped: A partial scan must wait for a deploy, or has nothing to read.
         StateError: The stack's lock or its nested stacks could not be read.
         ConfigurationError: The credentials or the role do not work.
     """
@@ -193,7 +193,7 @@ def _compare_resources(
         before_reads=before_reads,
     )
     state = scan.state
-    postpone_if_deploying(event, scan.report.during_deployment)
+    postpone_if_deploying(event, scan.report.during_deploy)
     report = snapshots.report_integrity(acknowledge_withheld_reads(scan.report))
 
     # 3. Collect what the later steps need to update the history and to alert.
@@ -271,7 +271,7 @@ def _open_store(context: ScanContext, clients: Clients) -> StackSource:
         control_bucket=environment.control_bucket,
         control_clients=get_default_clients(),
         ownership=OwnershipOptions(storage=storage, timeout=FUNCTION_TIMEOUT),
-        # No deadline: the stack is checked for a deployment after the reads have ended.
+        # No deadline: the stack is checked for a deploy after the reads have ended.
         rate_limiter=RateLimiter(share=BACKGROUND_SHARE * event.quota_share),
     )
 

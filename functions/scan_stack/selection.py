@@ -13,13 +13,11 @@ from driftwarden.resources.registry import locate_in_parent
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.cloudtrail.marks import list_resource_marks
 from runtime.scan_event import ScanEvent
-from scan_stack.partial import (
-    ScanSkipped,
-)
+from scan_stack.partial import ScanSkipped
 
 
 def select_resources(event: ScanEvent, state: StackState) -> ResourceSelector:
-    """Select the resources to scan, ignoring writes that belong to the last deployment.
+    """Select the resources to scan, ignoring writes that belong to the last deploy.
 
     Returns:
         The selector (empty for a full scan).

@@ -15,7 +15,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.scan_lease import UnsavedUpdates
 from driftwarden.findings.storage.store import StoredFacts, locate_history
 from driftwarden.findings.tracking.destroyed import detect_destroyed
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.findings.tracking.moves import list_previously_suppressed
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import mark_delivered
@@ -80,15 +80,15 @@ def store_scan(
 
     empty = locate_history(bucket, context.stack)
     before = _try_s3(empty.load, errors) or replace(empty, is_saved=False)
-    evidence = ScanEvidence(detect_destroyed(document, before.content), comparison.inputs)
+    scan = IndexedScan(detect_destroyed(document, before.content), comparison.inputs)
     update = _prepare_history_update(
-        context, comparison, before.content, evidence, nested=nested, unsaved=unsaved
+        context, comparison, before.content, scan, nested=nested, unsaved=unsaved
     )
     history = _save_history(before, update, errors)
     if comparison.author_finder and comparison.author_finder.events.error:
         logger.warning("Could not attribute the changes: %s", comparison.author_finder.events.error)
 
-    document = _add_history(evidence.document, history.content)
+    document = _add_history(scan.document, history.content)
     report, page_error = _store_report(context, document, history.content)
     if may_replace_latest:
         _try_s3(partial(bucket.store_latest, report.document), errors)
@@ -101,7 +101,7 @@ def store_snapshot(snapshots: SnapshotStore, document: ScanReport) -> StorageErr
     is_saved = False
     if not (document.error or document.destroyed):
         try:
-            if document.during_deployment:  # The live values are not final then.
+            if document.during_deploy:  # The live values are not final then.
                 snapshots.save_new_key()
             else:
                 is_saved = snapshots.save(is_partial=document.is_partial)
@@ -134,7 +134,7 @@ def _prepare_history_update(
     context: ScanContext,
     comparison: Comparison,
     before: FindingHistory,
-    evidence: ScanEvidence,
+    scan: IndexedScan,
     *,
     nested: Sequence[str],
     unsaved: UnsavedUpdates,
@@ -151,14 +151,14 @@ def _prepare_history_update(
         history = history.add_incidents(unsaved.sent.incidents)
         # The scan may reopen a finding that a revert has closed, so that end is queued for the log first.
         history = queue_events(history)
-        after = apply_scan(history, evidence, finder)
+        after = apply_scan(history, scan, finder)
         owner = after.owner
         if comparison.owner is not None:
             owner = redactor.sanitize_text(comparison.owner)
         children = sorted({*after.nested, *nested})
         scanner = context.invocation.function
         after = after.model_copy(update={"nested": children, "owner": owner, "scanner": scanner})
-        return queue_events(after, list_previously_suppressed(history, evidence.document), history.findings)
+        return queue_events(after, list_previously_suppressed(history, scan.document), history.findings)
 
     return update
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.core.installation import READER_ROLE_NAME
+from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
 
 from ..config.tables import ScheduledFleet

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from pydantic import BaseModel, field_validator
 
-from driftwarden.core.installation import READER_ROLE_NAME, is_template_reader
+from driftwarden.core.deployment_settings import READER_ROLE_NAME, is_template_reader
 from driftwarden.core.settings import TABLE_CONFIG, BucketName
 
 from .fields import KeyArn, ReadAction, SecretArn

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple, Self
 from pydantic import Field
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.installation import is_template_reader
+from driftwarden.core.deployment_settings import is_template_reader
 from driftwarden.core.settings import RoleArn
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.reverts import is_protected
@@ -17,12 +17,7 @@ from driftwarden.fleet.discovery.sources import FleetDefinition
 
 from .common import CommonSettings
 from .defaults import DeploymentDefaults
-from .fields import (
-    FleetName,
-    Region,
-    StackName,
-    TypeName,
-)
+from .fields import FleetName, Region, StackName, TypeName
 from .grants import ReadGrants
 
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")

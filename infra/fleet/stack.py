@@ -12,7 +12,7 @@ from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.core.installation import READER_ROLE_NAME
+from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.core.stacks import SourceKind
 from driftwarden.fleet.deployment.lookup import FleetScanTarget
 from driftwarden.reports.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key

@@ -8,7 +8,7 @@ from typing import Final
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.core.installation import READER_ROLE_NAME
+from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.fleet.discovery.organization import ORGANIZATION_ROLE_NAME
 
 from ..config.tables import ScheduledFleet

@@ -11,7 +11,7 @@ from typing import Final, Literal, cast
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
-from driftwarden.core.installation import READER_ROLE_NAME
+from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.fleet.deployment.lookup import MEMBER_STACK
 from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
 

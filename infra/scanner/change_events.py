@@ -149,7 +149,7 @@ class ChangeEventPipeline(Construct):
         )
         # An imported queue stops the CDK from adding a grant that is wider than that of `_create_rule`.
         # There is no dead-letter queue. The rule exists before the queue's policy, which names it, so the
-        # installation's own events would set off that queue's alarm. A scheduled scan covers a lost event.
+        # deployment's own events would set off that queue's alarm. A scheduled scan covers a lost event.
         return targets.SqsQueue(
             sqs.Queue.from_queue_arn(self, "Target", self.queue.queue_arn),
             max_event_age=cdk.Duration.hours(1),

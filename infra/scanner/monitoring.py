@@ -195,7 +195,7 @@ def create_missed_scan_alarm(
 ) -> None:
     """Create an alarm that notifies when the scan metric changes to INSUFFICIENT_DATA.
 
-    New alarms start in that state, so the first deployment does not notify, as it would if missing data were
+    New alarms start in that state, so the first deploy does not notify, as it would if missing data were
     breaching. The error and dead-letter alarms cover a scanner that never completes its first scan.
 
     Args:

@@ -12,7 +12,7 @@ from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_sns as sns
 from aws_cdk import aws_sqs as sqs
 
-from driftwarden.core.installation import DEPLOYED_ENV_VAR, HAS_SECRETS_ENV_VAR
+from driftwarden.core.deployment_settings import DEPLOYED_ENV_VAR, HAS_SECRETS_ENV_VAR
 
 from ..assets.bundling import BuildTarget
 from ..config.defaults import DeploymentDefaults

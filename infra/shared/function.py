@@ -87,7 +87,7 @@ def create_log_group(
         scope: Parent construct.
         shared: The deployment's shared resources and defaults.
         name: Construct id.
-        prefix: Start of the log group's name. If empty, the name is generated at deployment.
+        prefix: Start of the log group's name. If empty, the name is generated at deploy time.
     """
     unique_name = cdk.Names.unique_resource_name(scope, max_length=60)
     log_group_name = None

@@ -1,4 +1,4 @@
-"""Check synthesized templates against AWS quotas before deployment."""
+"""Check synthesized templates against AWS quotas before a deploy."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _PSEUDO_PARAMETER_LENGTHS: Final = {
     "AWS::StackName": 32,
 }
 DEFAULT_TOKEN_LENGTH: Final = 100
-"""Assumed length of an ARN or name that is resolved at deployment."""
+"""Assumed length of an ARN or name that is resolved at deploy time."""
 
 _FEWER_LISTED_HINT: Final = "watch some of the listed stacks with a fleet"
 _FEWER_REVERTS_HINT: Final = "enable reverts for fewer stacks, or move some to a separate deployment"

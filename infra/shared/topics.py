@@ -58,7 +58,7 @@ class OwnerTopics(Construct):
     """One SNS topic per stack owner, which receives that owner's alerts instead of the shared topic.
 
     Names are fixed, so scanners in other CloudFormation stacks can derive them and owners can subscribe
-    without a redeployment.
+    without a redeploy.
     """
 
     def __init__(

@@ -152,7 +152,7 @@ class SmokeRun:
         results = []
         for stack in self._install().stacks:
             report = self._load_report(stack.name)
-            if not report or report.during_deployment:
+            if not report or report.during_deploy:
                 report = self._scan(stack.name)
             results.append(deployment_checks.check_own_scan(report))
         return combine_results(results)

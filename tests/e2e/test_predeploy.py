@@ -43,7 +43,7 @@ def list_edited(sqs: Any) -> set[str]:
     }
 
 
-def test_prediction_matches_the_deployment(tmp_path: Path) -> None:
+def test_prediction_matches_the_deploy(tmp_path: Path) -> None:
     with Emulator() as emulator, emulator.as_environment():
         cloudformation, sqs = emulator.client("cloudformation"), emulator.client("sqs")
         wait = {"StackName": "Shop", "WaiterConfig": {"Delay": 1, "MaxAttempts": 120}}

@@ -214,7 +214,7 @@ def test_recordings_ask_for_no_further_mfa_code(
 )
 def test_denied_read_of_the_own_stack_fails(resource: dict[str, Any], verdict: Verdict) -> None:
     report: Any = SimpleNamespace(
-        **dict.fromkeys(("error", "during_deployment", "exit_status")),
+        **dict.fromkeys(("error", "during_deploy", "exit_status")),
         findings=[],
         warnings=[],
         resources=[SimpleNamespace(**{"logical_id": "Key", "cause": None, "gaps": []} | resource)],

@@ -44,6 +44,10 @@ RETIRED_IN_CODE: Final = {
     "snapshot": r"scanner(?:'s)?[ _]captur|snapshot(?:'s)?[ _]captur|captured_(?:at|by)\b",
     "hash": r"def _?(?:digest_(?!below)|compute_\w*digest)|\"\"\"Digests? (?:an?|each|of|the) |short digest"
     r"|(?:declaration|files|live|resource)_digest|\b(?:finding|edit|value|query)\.digest",
+    "deploy": r"during_deployment|Deployment(?:Change|Snapshot)|(?:across|during|effects of) a deployment"
+    r"|\ba (?:failed|running) deployment",
+    "FindingView": r"\bFindingDetails\b",
+    "IndexedScan or DeploySignal": r"(?:Scan|Deploy)Evidence",
 }
 """Patterns of retired names and docstring phrases, by the term to use instead."""
 

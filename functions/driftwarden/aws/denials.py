@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Final, TypeAlias
 
 from driftwarden.aws.data_actions import is_data_action
-from driftwarden.core.installation import advise_additions, is_deployed, join_advice
+from driftwarden.core.deployment_settings import advise_additions, is_deployed, join_advice
 
 READ_ACTION_PATTERN: Final = (
     r"[a-z0-9-]+:(?:GET|(?:Admin|Batch)?(?:Describe|Get|List|Lookup|Search|View)[A-Za-z0-9]*)"

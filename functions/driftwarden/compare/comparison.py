@@ -59,31 +59,31 @@ def compare(
         without_foreign = replace(without_foreign, with_foreign_values=with_foreign)
     rules = differ.root.rules
     if rules.controlled_by or rules.autoscaled_by:
-        return _mark_awaiting_deployment(differ, live, with_foreign, without_foreign)
+        return _mark_awaiting_deploy(differ, live, with_foreign, without_foreign)
     return without_foreign
 
 
-class _FinishedDeployments(OtherStacks):
-    """The other stacks as they will be once their deployments end.
+class _FinishedDeploys(OtherStacks):
+    """The other stacks as they will be once their deploys end.
 
     Attributes:
-        awaited_deployment: The real `is_deployed` of the last unfinished resource that a lookup returned.
+        awaited_deploy: The real `is_deployed` of the last unfinished resource that a lookup returned.
     """
 
     def __init__(self, stacks: OtherStacks) -> None:
         self._stacks = stacks
-        self.awaited_deployment = NO
+        self.awaited_deploy = NO
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         for other in self._stacks.find_by_type(*type_names):
             if other.is_deployed.awaits_deployment:
-                self.awaited_deployment = other.is_deployed
+                self.awaited_deploy = other.is_deployed
                 yield replace(other, is_deployed=YES)
             else:
                 yield other
 
 
-def _mark_awaiting_deployment(
+def _mark_awaiting_deploy(
     differ: ResourceDiffer,
     live: Mapping[str, Any],
     with_foreign: ComparisonResult,
@@ -94,7 +94,7 @@ def _mark_awaiting_deployment(
     For example, that deploy adds a scaling target whose range includes the live capacity. Returns a copy of
     `without_foreign`, the differences that no other stack declares.
     """
-    stacks = _FinishedDeployments(differ.context.other_stacks)
+    stacks = _FinishedDeploys(differ.context.other_stacks)
     context = replace(differ.context, other_stacks=stacks)
     record, baseline = apply_controllers(differ.record, differ.baseline, live, context)
     later = _compare_within_stack(record, baseline, live, context)
@@ -103,7 +103,7 @@ def _mark_awaiting_deployment(
 
     def mark(item: Difference) -> Difference:
         if item.path in explained:
-            return replace(item, is_foreign=stacks.awaited_deployment)
+            return replace(item, is_foreign=stacks.awaited_deploy)
         return item
 
     return replace(

@@ -13,7 +13,7 @@ class Answer:
 
     Attributes:
         reason: Why the answer is unknown, or optionally why it is no. It must contain no secret.
-        awaits_deployment: Whether the answer is unknown because a deployment is running.
+        awaits_deployment: Whether the answer is unknown because a deploy is running.
     """
 
     value: Literal["yes", "no", "unknown"]
@@ -53,7 +53,7 @@ NO: Final = Answer("no")
 def combine_any(answers: Iterable[Answer]) -> Answer:
     """Return yes at the first yes, or else an unknown answer, or else no.
 
-    An answer that awaits a deployment is preferred, because it may still become yes.
+    An answer that awaits a deploy is preferred, because it may still become yes.
     """
     result = NO
     for answer in answers:

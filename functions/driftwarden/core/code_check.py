@@ -12,7 +12,7 @@ class CodeCheck(LenientModel):
         expected_hash: The asset, or the last package that matched the inline text, or "".
         files_hash: Hash of the files of that package, including those that CloudFormation adds.
         skipped_files: The names of those added files, which the template does not show. None if not known.
-        was_modified: Whether the function changed between its deployment and the first check.
+        was_modified: Whether the function changed between its deploy and the first check.
     """
 
     declaration: str

@@ -23,8 +23,8 @@ class Expectation:
     Attributes:
         resource: The physical id.
         declared: The template's value at the finding's path.
-        deployment: What was deployed: the resource's whole declaration, with the stack's tags.
-        revision: That of the resource's `DeployStamp`. It can change while `deployment` stays the same, for
+        deploy: What was deployed: the resource's whole declaration, with the stack's tags.
+        revision: That of the resource's `DeployStamp`. It can change while `deploy` stays the same, for
             example when a deploy sends another NoEcho value.
         attachments: The resources that attach rules, policies or children to this one.
         captured: The value that cdkd captured at the path.
@@ -38,7 +38,7 @@ class Expectation:
 
     resource: str = ""
     declared: str = ""
-    deployment: str = ""
+    deploy: str = ""
     revision: str = ""
     attachments: str = ""
     captured: str = ""
@@ -69,7 +69,7 @@ class Observation:
         provisioned_by: `cc-api` if the resource is read through Cloud Control, or `sdk` for its own service.
         built_in_level: The severity before a rule overrode it.
         built_in_reason: See `Severity`.
-        is_provisional: Only scans during a deployment saw the finding.
+        is_provisional: Only scans during a deploy saw the finding.
         is_unproven: The comparison no longer reports the finding, but had no known value to compare with.
     """
 

@@ -311,7 +311,7 @@ class StackReport:
 
     Attributes:
         findings: Every difference, including suppressed ones and those that do not count as drift.
-        during_deployment: Evidence that a deployment overlapped the scan, or "".
+        during_deploy: Evidence that a deploy overlapped the scan, or "".
         is_unsettled: The stack is empty or being deployed, or a failed deploy left values uncertain.
         snapshot_reset: The previous snapshot could not be used.
         snapshot_id: Id of the snapshot that was compared. It changes only if the snapshot is lost.
@@ -325,7 +325,7 @@ class StackReport:
     policy: DriftPolicy
     origin: StateOrigin | None = None
     warnings: tuple[str, ...] = ()
-    during_deployment: str = ""
+    during_deploy: str = ""
     is_unsettled: bool = False
     snapshot_reset: bool = False
     snapshot_id: str = ""

@@ -69,7 +69,7 @@ class Acceptance:
         hash: The finding's `Observation.hash`, which identifies a value that is masked.
         expires: The last day on which it applies (ISO 8601, UTC), or "".
         kind: The finding's kind.
-        is_redeclared: Whether a deployment ended it. A rollback must not revive it.
+        is_redeclared: Whether a deploy ended it. A rollback must not revive it.
     """
 
     id: str
@@ -156,9 +156,9 @@ class ResourceState:
         secret_versions: The declarations with secrets that an unfinished or rolled-back deploy may have left
             live. They decide what is masked, and are never compared.
         has_unknown_versions: Whether there may be more of them, because a stack event could not be read.
-        is_deployed: Unknown if the resource failed, or another stack's deployment may still change it. It
+        is_deployed: Unknown if the resource failed, or another stack's deploy may still change it. It
             then explains no live value.
-        is_retained: Whether a deployment that removes the resource from the stack leaves it in AWS.
+        is_retained: Whether a deploy that removes the resource from the stack leaves it in AWS.
         may_be_imported: Whether CloudFormation may have adopted the resource without applying `properties`.
         schema_date: The date of the bundled schemas when the snapshot's values were read, if it has any.
         provenance: By dynamic reference.
@@ -242,7 +242,7 @@ class OtherStacks:
         return NO
 
     def check_changing(self, stack: StackRef) -> Answer:
-        """Return whether a stack's resources differ from their declarations because of a deployment."""
+        """Return whether a stack's resources differ from their declarations because of a deploy."""
         return NO
 
 
@@ -330,8 +330,8 @@ class StackState:
         is_stable: False during a CloudFormation deploy, and after one that failed.
         is_stabilizing: Whether a deploy in express mode ended so recently that AWS may still be applying it.
         failed_operation: Set if the stack has failed, or is nested in one that has.
-        deployment_started_at: When CloudFormation's last stack operation started (ISO 8601).
-        deployment_role: The role of that operation.
+        deploy_started_at: When CloudFormation's last stack operation started (ISO 8601).
+        deploy_role: The role of that operation.
     """
 
     ref: StackRef
@@ -356,8 +356,8 @@ class StackState:
     is_stable: bool = True
     is_stabilizing: bool = False
     failed_operation: FailedOperation | None = None
-    deployment_started_at: str = ""
-    deployment_role: str = ""
+    deploy_started_at: str = ""
+    deploy_role: str = ""
 
     @property
     def is_deploying(self) -> bool:

@@ -20,7 +20,7 @@ from driftwarden.findings.authors.waiting import awaits_author, has_postponed_lo
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.document import ScanReport
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
@@ -55,17 +55,17 @@ def is_scan_due(history: FindingHistory, revision: str, now: datetime) -> bool:
     return any(_needs_scan(history, finding) for finding in history.findings)
 
 
-def track_schedule(before: FindingHistory, after: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def track_schedule(before: FindingHistory, after: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return `after` with the fields that decide when the stack is scanned next."""
-    document = evidence.document
-    inputs = evidence.inputs
+    document = scan.document
+    inputs = scan.inputs
     is_service_scan = document.is_partial and bool(inputs.services)
     is_event_scan = document.is_partial and not inputs.services
 
     update: dict[str, object] = {"quiet_scans": 0}
     if not document.is_partial:
         update["revision"] = inputs.stack_revision
-        update["expires_on"] = _find_next_expiry(evidence)
+        update["expires_on"] = _find_next_expiry(scan)
         update["services"] = dict(inputs.services)
     elif is_service_scan:
         update["services"] = {**(before.services or {}), **inputs.services}
@@ -76,17 +76,17 @@ def track_schedule(before: FindingHistory, after: FindingHistory, evidence: Scan
 
     if not document.error and not is_event_scan:
         update["waiting_event"] = ""
-    if _may_have_missed_edit(before, document) or document.during_deployment or not inputs.stack_revision:
+    if _may_have_missed_edit(before, document) or document.during_deploy or not inputs.stack_revision:
         update["revision"] = _NEEDS_FULL_SCAN
     return after.model_copy(update=update)
 
 
-def _find_next_expiry(evidence: ScanEvidence) -> str:
+def _find_next_expiry(scan: IndexedScan) -> str:
     """Return the last day of the rule or acceptance that expires next, or ""."""
-    days = [str(rule.expires) for rule in evidence.inputs.rules or () if rule.expires]
-    for acceptances in evidence.inputs.acceptances.values():
+    days = [str(rule.expires) for rule in scan.inputs.rules or () if rule.expires]
+    for acceptances in scan.inputs.acceptances.values():
         days.extend(acceptance.expires for acceptance in acceptances)
-    today = evidence.document.started_at.date().isoformat()
+    today = scan.document.started_at.date().isoformat()
     return min((day for day in days if day >= today), default="")
 
 

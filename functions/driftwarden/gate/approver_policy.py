@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import NotAllowed
-from driftwarden.core.installation import advise_change
 from driftwarden.gate.documents import Decision
 from driftwarden.gate.execution_verifier import ExecutionInfo, ExecutionVerifier
 from driftwarden.gate.identity import (

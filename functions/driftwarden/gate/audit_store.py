@@ -36,7 +36,7 @@ from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
 from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 from driftwarden.reports.storage.conditional import put_if_unchanged
 from driftwarden.reports.storage.s3 import ReportBucket
 
@@ -122,7 +122,7 @@ class AuditStore:
             )
         return plan_ids.pop()
 
-    def get_open_findings(self, plan: PlanContent) -> dict[str, FindingDetails]:
+    def get_open_findings(self, plan: PlanContent) -> dict[str, FindingView]:
         """Return the open findings that have the plan's live values, with their authors, by id.
 
         The author of a masked value is only a possible one, because a plan cannot tell two such values apart.
@@ -133,7 +133,7 @@ class AuditStore:
             if not _has_planned_value(finding, item):
                 continue
             finding_id = plan.get_finding_id(finding.logical_id, finding.path)
-            details = FindingDetails.from_finding(finding.to_finding(plan.stack_id))
+            details = FindingView.from_finding(finding.to_finding(plan.stack_id))
             if details.who and has_masked(item.live):
                 details = replace(details, who=replace(details.who, certainty="resource only"))
             findings[finding_id] = replace(details, id=finding_id)

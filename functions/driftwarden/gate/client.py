@@ -15,6 +15,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import ADDED_GATE_FIELDS, GATE_FIELDS_OUTPUT
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import (
     ConfigurationError,
     DriftwardenError,
@@ -25,7 +26,6 @@ from driftwarden.core.errors import (
     UsageError,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.installation import advise_change
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, find_deployment
@@ -36,7 +36,7 @@ from driftwarden.gate.execution_verifier import ExecutionVerifier
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, build_run_name
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 
@@ -96,7 +96,7 @@ class PlanStatus:
     decision: Decision | None
     outcome: RunOutcome | None
     request: RequestSummary | None = None
-    open_findings: Mapping[str, FindingDetails] = field(default_factory=dict)
+    open_findings: Mapping[str, FindingView] = field(default_factory=dict)
     changed_values: Sequence[str] = ()
     """For an open request, the result of `AuditStore.list_changed_values`."""
     required_approvals: int | None = None

@@ -14,7 +14,7 @@ from driftwarden.core.answer import Answer
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.gate.expiry import EndedFindings
-from driftwarden.remediation.apply.evidence import check_reverted, explain_replanning
+from driftwarden.remediation.apply.live_checks import check_reverted, explain_replanning
 from driftwarden.remediation.model.changes import find_plan_change
 from driftwarden.remediation.model.hashes import compute_drift_hashes
 from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, RevertResult

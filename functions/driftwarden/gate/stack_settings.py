@@ -101,7 +101,7 @@ class RevertibleStack:
         store = self.open_store()
         store.check_writable(self.ref)
         scan = self.scan()
-        if scan.report.during_deployment or not scan.state.is_stable:
+        if scan.report.during_deploy or not scan.state.is_stable:
             store.check_writable(self.ref, scan.state.origin.etag)
         return scan
 
@@ -150,7 +150,7 @@ class RevertibleStack:
         """Check that the stack lock is free by acquiring and releasing it.
 
         Raises:
-            LockHeld: A deployment or an earlier revert attempt holds the lock.
+            LockHeld: A deploy or an earlier revert attempt holds the lock.
         """
         with self._create_locking_store(self._get_clients()).control.lock(self.ref, LockOperation.REVERT):
             pass

@@ -13,7 +13,7 @@ from driftwarden.gate.documents import (
     VerificationStatus,
     VerifiedResource,
 )
-from driftwarden.remediation.apply.evidence import check_reverted, list_stale_items
+from driftwarden.remediation.apply.live_checks import check_reverted, list_stale_items
 from driftwarden.remediation.model.jobs import build_all_jobs
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind
 from driftwarden.remediation.model.status import RevertStatus

@@ -24,7 +24,7 @@ from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.fleet.report.edits import convert_row
 from driftwarden.fleet.report.rows import build_finding_row
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats import html
 from driftwarden.reports.missing_page import describe_page_error, render_missing_page
@@ -78,7 +78,7 @@ def _write_stack_page(reports: ReportBucket, results: StoredResults, directory: 
     return path
 
 
-def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanReport, html.FindingUpdates]:
+def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanReport, html.HistoryAdditions]:
     """Return the report with the present state of its findings, and the changes that it has no values for."""
     current = {
         item.key: item for item in (*history.suppressed, *history.open_findings) if not item.is_scan_health
@@ -102,10 +102,10 @@ def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanRepor
             findings.append(finding)
 
     others = [convert_row(build_finding_row(history, item)) for item in current.values()]
-    return scan.model_copy(update={"findings": findings}), html.FindingUpdates(others, ended)
+    return scan.model_copy(update={"findings": findings}), html.HistoryAdditions(others, ended)
 
 
-def _describe_ended(finding: Finding, tracked: TrackedFinding) -> FindingDetails:
+def _describe_ended(finding: Finding, tracked: TrackedFinding) -> FindingView:
     return replace(
         tracked.to_details(""),  # No command acts on it any more, so it needs no id.
         severity=finding.severity,

@@ -29,7 +29,7 @@ from driftwarden.gate.status_text import (
     render_results,
     render_run,
 )
-from driftwarden.pages.values import ValueChange, lay_out_values
+from driftwarden.pages.values import ValueLayout, lay_out_values
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.text.edits import describe_remaining
@@ -78,7 +78,7 @@ class OutcomeView(NamedTuple):
 class WriteView(NamedTuple):
     """One planned write. `marks` has the reason for each mark, such as `REOPENS ACCESS`."""
 
-    change: ValueChange
+    change: ValueLayout
     marks: dict[str, str]
     notes: list[str]
 

@@ -16,7 +16,7 @@ from driftwarden.reports.value_diff import format_diff, format_policy_diff
 _MAX_CELL_LENGTH: Final = 60
 
 
-class ValueChange(NamedTuple):
+class ValueLayout(NamedTuple):
     """Two short values for a table (`cells`), or else the changed fields (`lines`) and the whole `diff`."""
 
     path: str
@@ -26,7 +26,7 @@ class ValueChange(NamedTuple):
     has_both_values: bool = False
 
 
-def list_value_changes(entry: Entry) -> list[ValueChange]:
+def list_value_changes(entry: Entry) -> list[ValueLayout]:
     """Return each change from the expected to the live value. A deleted resource has none."""
     return [
         lay_out_values(item.path, list_changes(item, sys.maxsize), item.expected, item.live, item.aligned)
@@ -35,23 +35,23 @@ def list_value_changes(entry: Entry) -> list[ValueChange]:
     ]
 
 
-def _omit_diff(path: str, lines: Sequence[str], *_values: Any) -> ValueChange:
-    return ValueChange(path, lines=[*lines, "The whole values could not be shown; see the JSON document."])
+def _omit_diff(path: str, lines: Sequence[str], *_values: Any) -> ValueLayout:
+    return ValueLayout(path, lines=[*lines, "The whole values could not be shown; see the JSON document."])
 
 
 @fall_back_to(_omit_diff)
-def lay_out_values(path: str, lines: Sequence[str], before: Any, after: Any, aligned: Any, /) -> ValueChange:
+def lay_out_values(path: str, lines: Sequence[str], before: Any, after: Any, aligned: Any, /) -> ValueLayout:
     """Return a change that says at least what its `lines` do. Each value may be `ABSENT`."""
     cells = list(map(_format_cell, align_types(before, after)))
     is_short = max(map(len, cells)) <= _MAX_CELL_LENGTH
     if is_short and len(lines) == 1 and lines[0].endswith(f": {' -> '.join(cells)}"):
-        return ValueChange(path, cells=cells)
+        return ValueLayout(path, cells=cells)
 
     diff = format_policy_diff(before, after, aligned)
     is_structured = isinstance(before, dict | list) or isinstance(after, dict | list)
     if not diff and (is_structured or is_long(before, after)):
         diff = format_diff(before, after)
-    return ValueChange(path, lines=lines, diff=diff, has_both_values=ABSENT not in (before, after))
+    return ValueLayout(path, lines=lines, diff=diff, has_both_values=ABSENT not in (before, after))
 
 
 def _format_cell(value: Any) -> str:

@@ -1,4 +1,4 @@
-"""The pre-deploy check: scan the deployed stacks, then decide what a deployment does to each finding.
+"""The pre-deploy check: scan the deployed stacks, then decide what a deploy does to each finding.
 
 Suppose that someone changed a queue's `DelaySeconds` from 1 to 9. The scan finds that edit. If the new
 template has 5, the edit is overwritten, and if it has 9, the edit is adopted. `verdicts.py` has all cases.
@@ -36,10 +36,10 @@ from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.keep.template.changes import ResourceChange
 from driftwarden.keep.values.adoption import AdoptionChecker
 from driftwarden.predeploy.deployed import AccountAccess
-from driftwarden.predeploy.deployment import PlannedDeploy
 from driftwarden.predeploy.new_stack import AssetFinder, NewStack, find_no_asset
 from driftwarden.predeploy.operation import explain_reset, iter_operation_results, report_operation
 from driftwarden.predeploy.other_declarations import WrittenResources
+from driftwarden.predeploy.planned_deploy import PlannedDeploy
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict, Prediction, StackPrediction
 from driftwarden.predeploy.verdicts import VerdictRules
 from driftwarden.reports.display import format_resource
@@ -81,7 +81,7 @@ class _EvaluatedStack:
         return None
 
 
-def check_deployment(
+def check_deploy(
     roots: Mapping[StackRef, NewStack],
     states: Sequence[StackState],
     source: StackSource,
@@ -94,7 +94,7 @@ def check_deployment(
     """Predict what deploying `roots` does to the manual edits in their stacks.
 
     Args:
-        roots: What the deployment sends to each root stack.
+        roots: What the deploy sends to each root stack.
         states: Those stacks and their nested stacks, as far as they are deployed.
         source: Where the states were loaded from.
         clients: Clients for the stacks' account.
@@ -111,42 +111,42 @@ def check_deployment(
     scans = scan_stacks(states, source, clients, settings=settings, progress=progress, redactor=redactor)
 
     secrets = LiveResolver(clients, redactor)
-    deployment = PlannedDeploy(
+    deploy = PlannedDeploy(
         access=AccountAccess(source=source, clients=clients, secrets=secrets, reasons=UnknownReasons()),
         roots=roots,
         states={scan.state.ref: scan.state for scan in scans},
         live={scan.report.ref: _get_live_properties(scan) for scan in scans},
     )
     # Every stack is evaluated before any output is built, because one can reveal another's secret.
-    stacks = [_evaluate_stack(scan, deployment) for scan in scans]
-    return [_build_result(stack, deployment) for stack in stacks]
+    stacks = [_evaluate_stack(scan, deploy) for scan in scans]
+    return [_build_result(stack, deploy) for stack in stacks]
 
 
 def _get_live_properties(scan: StackScanDetails) -> dict[str, Properties]:
     return {result.record.logical_id: result.live or {} for result in scan.results}
 
 
-def _evaluate_stack(scan: StackScanDetails, deployment: PlannedDeploy) -> _EvaluatedStack:
+def _evaluate_stack(scan: StackScanDetails, deploy: PlannedDeploy) -> _EvaluatedStack:
     """Evaluate the new template and register its secrets, if a deploy could undo anything."""
     operation = list(iter_operation_results(scan))
     if not (scan.report.findings or operation or _list_uncompared(scan)):
         return _EvaluatedStack(scan, operation, changes={})
     try:
-        stack = _EvaluatedStack(scan, operation, deployment.list_changes(scan.report.ref))
+        stack = _EvaluatedStack(scan, operation, deploy.list_changes(scan.report.ref))
     except StateError as error:
         stack = _EvaluatedStack(scan, operation, changes={}, error=str(error))
     _register_secrets(scan, stack.changes)
     return stack
 
 
-def _build_result(stack: _EvaluatedStack, deployment: PlannedDeploy) -> StackPrediction:
+def _build_result(stack: _EvaluatedStack, deploy: PlannedDeploy) -> StackPrediction:
     """Return the verdicts, and name the resources that may change but were not fully compared.
 
     Such a resource is a problem, which makes the check incomplete. If it can never be compared, for example
     because its type is unsupported, it is only a warning.
     """
     scan = stack.scan
-    problems = list(_iter_stack_problems(scan, deployment.access.source))
+    problems = list(_iter_stack_problems(scan, deploy.access.source))
     warnings = list(scan.report.warnings)
     for resource in _list_uncompared(scan):
         change = stack.changes.get(resource.logical_id)
@@ -159,10 +159,10 @@ def _build_result(stack: _EvaluatedStack, deployment: PlannedDeploy) -> StackPre
         else:
             problems.append(message)
 
-    redact = deployment.access.secrets.redactor.redact_text
+    redact = deploy.access.secrets.redactor.redact_text
     return StackPrediction(
         ref=scan.report.ref,
-        predictions=tuple(_list_predictions(stack, deployment)),
+        predictions=tuple(_list_predictions(stack, deploy)),
         problems=tuple(map(redact, problems)),
         warnings=tuple(map(redact, warnings)),
     )
@@ -195,7 +195,7 @@ def _iter_stack_problems(scan: StackScanDetails, source: StackSource) -> Iterato
     if state.acceptances_error:
         yield f"Accepted values were not checked: {state.acceptances_error}"
     try:
-        if activity := scan.report.during_deployment:
+        if activity := scan.report.during_deploy:
             yield f"The stack is being changed ({activity}). Check again when that has finished."
         elif any(record.unsettled for record in state.records.values()):
             yield _UNFINISHED
@@ -207,10 +207,10 @@ def _iter_stack_problems(scan: StackScanDetails, source: StackSource) -> Iterato
         yield str(error)
 
 
-def _list_predictions(stack: _EvaluatedStack, deployment: PlannedDeploy) -> list[Prediction]:
+def _list_predictions(stack: _EvaluatedStack, deploy: PlannedDeploy) -> list[Prediction]:
     find_asset: AssetFinder = find_no_asset  # A removed or unreadable stack has no update.
     if any(change.record for change in stack.changes.values()):
-        find_asset = deployment.get_update(stack.scan.report.ref).new.find_asset
+        find_asset = deploy.get_update(stack.scan.report.ref).new.find_asset
     predictions = [*_predict_edits(stack, find_asset), *_predict_resets(stack, find_asset)]
     return sorted(predictions, key=lambda item: item.rank)
 

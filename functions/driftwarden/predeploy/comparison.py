@@ -1,7 +1,7 @@
 """Compare the parts of a new template with those of the deployed stack.
 
 Most values are compared directly. If one is secret or unknown, CloudFormation's deployed template can still
-give the answer: `!Ref Password` is unchanged if both templates have it, and the deployment keeps the
+give the answer: `!Ref Password` is unchanged if both templates have it, and the deploy keeps the
 parameter. cdkd stores no template, so the result is then undetermined.
 
 CloudFormation can also return a deployed `café` as `caf?`. Such text is called lossy.

@@ -1,4 +1,4 @@
-"""A deployed stack as its deployment tool, CloudFormation or cdkd, sees it.
+"""A deployed stack as its deploy tool, CloudFormation or cdkd, sees it.
 
 A new template refers to what is deployed, as in `!GetAtt Queue.Arn`. CloudFormation answers that from the
 deployed template and its resources, and cdkd from its state file. `DeployedStack` hides the difference.
@@ -40,7 +40,7 @@ class DeployedStack(ABC):
     """Answers a new template's references to what is deployed. Lookups raise `ValueUnavailable`.
 
     Attributes:
-        inputs: The pseudo parameters, and the parameter values that a deployment keeps.
+        inputs: The pseudo parameters, and the parameter values that a deploy keeps.
         evaluator: Evaluates the deployed template. None for cdkd, which stores only its results.
     """
 

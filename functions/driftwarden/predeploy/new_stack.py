@@ -1,4 +1,4 @@
-"""What a deployment would send for one stack."""
+"""What a deploy would send for one stack."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class ChangeSet:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewStack:
-    """The input of a deployment. It is untrusted, and can contain secrets.
+    """The input of a deploy. It is untrusted, and can contain secrets.
 
     Attributes:
         name: The stack's name. Empty for a nested stack.

@@ -34,7 +34,7 @@ class OtherDeclaration(Enum):
 
 
 class WrittenResources(OtherStacks):
-    """Presents the resources that a deployment writes as if another stack declared them.
+    """Presents the resources that a deploy writes as if another stack declared them.
 
     A scan already checks whether another stack's resource explains a live value, such as an added ingress
     rule. This lets `match_other_declaration` use that check for the new template's own resources.

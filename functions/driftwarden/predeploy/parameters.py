@@ -1,6 +1,6 @@
 """Choose the parameter values with which a new template is evaluated.
 
-A parameter has the value that the deployment passes, or else the deployed value that it keeps, or else its
+A parameter has the value that the deploy passes, or else the deployed value that it keeps, or else its
 default. Without any, it gets a token (a placeholder text), and what depends on it "may change".
 """
 
@@ -25,7 +25,7 @@ from driftwarden.state.template.unknowns import SECRET, collapse
 def create_evaluator(template: Template, new: NewStack, deployed: DeployedStack, **lookups: Any) -> Evaluator:
     """Return an evaluator with the values of `new`. `lookups` are the other arguments of `Evaluator`."""
     kept = new.kept_parameters
-    if kept is None:  # The deployment keeps all deployed values, whereas `{}` keeps none.
+    if kept is None:  # The deploy keeps all deployed values, whereas `{}` keeps none.
         kept = deployed.inputs.parameters
     values = {**kept, **new.parameters}
     register_no_echo(template, values, deployed.access.secrets.redactor)

@@ -15,7 +15,7 @@ from driftwarden.core.stacks import StackRef
 
 
 class DeployVerdict(StrEnum):
-    """What a deployment does to an edit, in the order in which reports list them."""
+    """What a deploy does to an edit, in the order in which reports list them."""
 
     OVERWRITTEN = "overwritten"
     MAY_BE_OVERWRITTEN = "mayBeOverwritten"

@@ -1,4 +1,4 @@
-"""Decide whether a deployment creates, updates, replaces or removes each resource of a stack.
+"""Decide whether a deploy creates, updates, replaces or removes each resource of a stack.
 
 A resource's new properties are evaluated and compared with the deployed ones. A path is "undetermined" if it
 is not known whether its value changes. A resource with the same properties can still be updated for another
@@ -32,7 +32,7 @@ from driftwarden.state.template.unknowns import PathCollector
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _ConditionResult:
-    """Whether a resource may exist after the deployment and, if that is not certain, why."""
+    """Whether a resource may exist after the deploy and, if that is not certain, why."""
 
     may_exist: bool
     undetermined_reason: str | None = None
@@ -42,13 +42,13 @@ class ResourceChanges:
     """The changes of one stack's resources, evaluated on demand and cached. Not thread-safe.
 
     Args:
-        new: What the deployment sends.
+        new: What the deploy sends.
         deployed: The stack as it is.
         evaluator: Evaluates the new template. A reference to a resource makes it call `get_change`.
         live: The live properties by logical id.
 
     Attributes:
-        stack_tags: The stack's tags after the deployment.
+        stack_tags: The stack's tags after the deploy.
         has_new_stack_tags: Whether they may differ from the deployed ones.
     """
 
@@ -80,7 +80,7 @@ class ResourceChanges:
         return {name: self.get_change(name) for name in {**self._state.records, **self._template.resources}}
 
     def get_change(self, logical_id: str) -> ResourceChange:
-        """Return what the deployment does to a resource."""
+        """Return what the deploy does to a resource."""
         if logical_id in self._changes:
             return self._changes[logical_id]
         if logical_id in self._in_progress:
@@ -163,7 +163,7 @@ class ResourceChanges:
         )
 
     def _build_record(self, record: ResourceState, resource_type: str, properties: Any) -> ResourceState:
-        """Return the state that a resource will have after the deployment."""
+        """Return the state that a resource will have after the deploy."""
         paths = PathCollector(self._reasons)
         converted = {}
         if isinstance(properties, Mapping):
@@ -198,7 +198,7 @@ class ResourceChanges:
 
 
 def _build_removal(old: ResourceState | None) -> ResourceChange:
-    """Return the change of a resource that the stack does not have after the deployment."""
+    """Return the change of a resource that the stack does not have after the deploy."""
     if old is None:
         return ResourceChange(action=Action.NONE)
     if old.is_retained:

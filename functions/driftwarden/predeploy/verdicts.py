@@ -1,4 +1,4 @@
-"""Decide what a deployment does to each finding of one stack.
+"""Decide what a deploy does to each finding of one stack.
 
 Suppose that someone changed a queue's `DelaySeconds` from 1 to 9:
 

@@ -13,7 +13,7 @@ The steps are these, with paths relative to `driftwarden/`:
 - Read the fields from the redacted values: `secrets/output/changed_fields.py`
 - Word each as a line, such as `Rules[logs].ExpirationInDays: 365 -> 17`: `reports/field_lines.py`
 
-`reports/description.py` words the rest of a finding. An output converts its findings to `FindingDetails`, and
+`reports/description.py` words the rest of a finding. An output converts its findings to `FindingView`, and
 `describe_edits` returns one `Entry` for each edit (see `core/edits.py`). For example, one click disables four
 Block Public Access settings. Storage and JSON have four findings, and people read one entry. `offers.py`
 selects those that its commands name. `Author.explain_missing` alone says why an author is unknown, and every

@@ -36,7 +36,7 @@ def build_scan_report(
     optional = {
         "state": report.origin,
         "warnings": to_json_value(report.warnings),
-        "duringDeployment": to_json_value(report.during_deployment),
+        "duringDeployment": to_json_value(report.during_deploy),
         "snapshotReset": report.snapshot_reset,
         "snapshotId": report.snapshot_id,
     }

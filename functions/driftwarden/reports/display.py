@@ -19,7 +19,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackRef
-from driftwarden.reports.description import Entry, FindingDetails, describe_suppression
+from driftwarden.reports.description import Entry, FindingView, describe_suppression
 from driftwarden.reports.field_lines import describe_fields, format_lines
 from driftwarden.reports.sentence import summarize_finding
 
@@ -115,7 +115,7 @@ def format_difference(finding: Finding) -> str:
 
 def format_description(stack: StackRef, finding: Finding) -> str:
     """Describe a finding and its values, for tools that show it without its stack."""
-    entry = Entry([FindingDetails.from_finding(finding)])
+    entry = Entry([FindingView.from_finding(finding)])
     location = escape_controls(format_location(finding))
     sentences = [f"{location} in stack {stack.name} ({stack.region}): {entry.title}.", entry.reason]
     if difference := format_difference(finding):
@@ -136,7 +136,7 @@ def format_gap_count(count: int) -> str:
     return f"{count:,} resources or values"
 
 
-def format_rule_ids(finding: Finding | FindingDetails) -> str:
+def format_rule_ids(finding: Finding | FindingView) -> str:
     """Format the severity rule and its controls, such as `L-TRAIL, CloudTrail.1`."""
     return ", ".join((finding.severity.rule, *finding.severity.controls))
 

@@ -15,7 +15,7 @@ from driftwarden.compare.severity.revert_concerns import is_plain_weakening, may
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingDetails
+from driftwarden.reports.description import Entry, FindingView
 from driftwarden.reports.stack_commands import Offer, StackCommands
 
 MAX_SHOWN_FINDINGS: Final = 20
@@ -71,7 +71,7 @@ def can_accept_with_another(commands: StackCommands, finding: Finding) -> bool:
     return commands.can_accept(finding) and not (is_critical or finding.is_masked)
 
 
-def _can_revert_with_request(finding: Finding, details: FindingDetails, reported: Iterable[Finding]) -> bool:
+def _can_revert_with_request(finding: Finding, details: FindingView, reported: Iterable[Finding]) -> bool:
     if _may_be_hidden(finding, details) or may_be_containment(finding):
         return False
     is_added_element = finding.expected is ABSENT and _is_element(finding)
@@ -91,7 +91,7 @@ def _are_alike_weakenings(first: Finding, second: Finding) -> bool:
     return is_plain_weakening(first) and is_plain_weakening(second)
 
 
-def _may_be_hidden(finding: Finding, details: FindingDetails) -> bool:
+def _may_be_hidden(finding: Finding, details: FindingView) -> bool:
     """Return whether CloudTrail may hide the value, so that its request is only a guess.
 
     For example, each update of a function seems to set its variables, although one may be the kill switch of

@@ -11,7 +11,7 @@ from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.model import ABSENT
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.description import Entry, FindingDetails, ResourceName, describe_author, list_changes
+from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_author, list_changes
 from driftwarden.reports.field_lines import is_long
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.value_diff import format_diff, format_policy_diff
@@ -121,12 +121,12 @@ def describe_found(*, is_first_of_several: bool, is_end: bool) -> str:
     return "found"
 
 
-def _omit_values(finding: FindingDetails) -> Change:
+def _omit_values(finding: FindingView) -> Change:
     return Change(finding.id, [f"{finding.path}: the values could not be shown; see the JSON report"])
 
 
 @fall_back_to(_omit_values)
-def _lay_out_change(finding: FindingDetails) -> Change:
+def _lay_out_change(finding: FindingView) -> Change:
     diff = finding.policy_diff.splitlines() or format_policy_diff(
         finding.expected, finding.live, finding.aligned
     )

@@ -399,7 +399,7 @@ def _describe_change(change: _Change, kind: Kind, *, is_past: bool) -> str:
     if change.kind is FieldKind.UNCERTAIN:
         return f"{name} {verb} {new or 'set'}"
     if kind is Kind.TEMPLATE_MISMATCH:
-        # The deployment may never have applied the template's value, so nothing need have changed.
+        # The deploy may never have applied the template's value, so nothing need have changed.
         if old and new:
             return f"{name} {verb} {new}, but the template has {old}"
         return f"{name} differs from the template"

@@ -17,7 +17,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Outcome
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingDetails, describe_baseline, describe_edits
+from driftwarden.reports.description import Entry, FindingView, describe_baseline, describe_edits
 from driftwarden.reports.display import (
     format_gap,
     format_resource,
@@ -93,7 +93,7 @@ def _format_findings(
     resources = {resource.logical_id: resource for resource in report.resources}
     for logical_id, group in group_by(shown, lambda finding: finding.logical_id).items():
         yield from _format_heading(resources[logical_id])
-        for entry in describe_edits(map(FindingDetails.from_finding, group)):
+        for entry in describe_edits(map(FindingView.from_finding, group)):
             yield from format_entry(entry, width, verbose=verbose)
     yield from map(format_omitted, summaries)
 

@@ -472,7 +472,7 @@ def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUs
         policy=settings.policy,
         origin=state.origin,
         is_unsettled=is_unsettled,
-        during_deployment=stack.lock.activity,
+        during_deploy=stack.lock.activity,
         corrupt_objects=tuple(filter(None, (state.acceptances_error, stack.lock.problem))),
         warnings=tuple(map(redactor.redact_text, warnings)),
     )

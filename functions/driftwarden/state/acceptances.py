@@ -20,11 +20,7 @@ from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
-from driftwarden.secrets.output.declaration_hashes import (
-    DeclarationHasher,
-    hash_lasting_child,
-    hash_value,
-)
+from driftwarden.secrets.output.declaration_hashes import DeclarationHasher, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 
 _ADVICE: Final = {
@@ -206,7 +202,7 @@ def _convert_entries(
     for entry in entries:
         if entry.has_expired:
             continue
-        # A deployment that is running or has failed may not have applied its template.
+        # A deploy that is running or has failed may not have applied its template.
         is_redeclared = state.is_stable and entry.is_redeclared(record)
         acceptances.append(replace(entry.to_acceptance(), is_redeclared=is_redeclared))
     return tuple(acceptances)

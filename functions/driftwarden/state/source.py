@@ -100,7 +100,7 @@ class StackSource(Protocol):
                     missing[name] = replace(record, id_error=error)
                 except StateError:
                     continue  # The nested stack's own scan reports it.
-        # A deployment removes a nested stack before it updates the parent.
+        # A deploy removes a nested stack before it updates the parent.
         if not missing or self.get_lock_status(state.ref).activity:
             return state
         return replace(state, records={**state.records, **missing})
@@ -109,7 +109,7 @@ class StackSource(Protocol):
         """Return whether the stack was deployed or deleted since `state` was loaded."""
 
     def get_lock_status(self, ref: StackRef) -> LockStatus:
-        """Return whether a deployment, an accept or a revert of the stack is in progress."""
+        """Return whether a deploy, an accept or a revert of the stack is in progress."""
         return self.control.get_lock_status(ref)
 
     def get_other_stacks(self, ref: StackRef, *, refresh: bool = False) -> OtherStacks:
@@ -119,7 +119,7 @@ class StackSource(Protocol):
         return self._ownership.exclude(ref)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
-        """Check that no deployment conflicts with a write. Call it under the lock, before each write.
+        """Check that no deploy conflicts with a write. Call it under the lock, before each write.
 
         Raises:
             LockHeld: The stack is being deployed.
@@ -156,7 +156,7 @@ class StackSource(Protocol):
     def update_baselines(
         self, state: StackState, edit: DocumentEdit, lock: StackLock, redactor: Redactor
     ) -> bool:
-        """Edit the deployment tool's own record, if it has a writable one, and return whether that changed.
+        """Edit the deploy tool's own record, if it has a writable one, and return whether that changed.
 
         Raises like `StateStore.save`.
         """

@@ -117,7 +117,7 @@ class StateStore(StackSource):
         return select_stacks(stacks, name, region, nested=nested)
 
     def check_writable(self, ref: StackRef, revision: str = "") -> None:
-        """Do nothing, because the lock already excludes cdkd's deployments."""
+        """Do nothing, because the lock already excludes cdkd's deploys."""
 
     def confirm_no_deploy(self, state: StackState, lock: StackLock | None) -> None:
         # A deploy can start after `cdkd force-unlock`, and changes resources before it writes its state.

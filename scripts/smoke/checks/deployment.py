@@ -91,8 +91,8 @@ def check_own_scan(report: ScanReport) -> Result:
     """Judge the deployed scanner's report of its own stack."""
     if report.error:
         return Result(Verdict.FAILS, f"The scan failed: {report.error.message}")
-    if report.during_deployment:
-        return Result(Verdict.NOT_CHECKED, f"The scan overlapped a deploy: {report.during_deployment}")
+    if report.during_deploy:
+        return Result(Verdict.NOT_CHECKED, f"The scan overlapped a deploy: {report.during_deploy}")
     problems = [_describe_finding(finding) for finding in report.findings if not finding.suppression]
     problems += _describe_failed_reads(report.resources)
 

@@ -487,7 +487,7 @@ def test_widened_grant_of_another_stack_is_drift(run: CliRunner) -> None:
         assert run("drift", "Shop", "--strict").status == status
 
 
-def start_deployment(api: FakeCloudFormation, rows: dict[str, Any]) -> None:
+def start_deploy(api: FakeCloudFormation, rows: dict[str, Any]) -> None:
     """Start creating a stack. CloudFormation lists a resource only once it has started on it."""
     stack = api.deploy_state("Team", rows)
     stack.set_status("CREATE_IN_PROGRESS")
@@ -496,7 +496,7 @@ def start_deployment(api: FakeCloudFormation, rows: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize("kind", ["inline", "bucket"])
 @pytest.mark.parametrize("is_declared", [True, False])
-def test_running_deployment_blocks_only_the_removal_of_what_it_may_declare(
+def test_running_deploy_blocks_only_the_removal_of_what_it_may_declare(
     run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, *, is_declared: bool
 ) -> None:
     row, policy, put, _ = create_policy_target(kind)
@@ -505,7 +505,7 @@ def test_running_deployment_blocks_only_the_removal_of_what_it_may_declare(
     path = json.loads(run("drift", "Shop", "--format", "jsonl").out)["path"]
     if not is_declared:
         policy["properties"] |= {"PolicyName": "other"} if kind == "inline" else {"Bucket": "other"}
-    start_deployment(FakeCloudFormation(monkeypatch), {"Policy": policy})
+    start_deploy(FakeCloudFormation(monkeypatch), {"Policy": policy})
     result = run(*REVERT, "--only", f"Parent:{path}")
     assert (result.status, "Team" in result.output) == ((2, True) if is_declared else (0, False)), (
         result.output
@@ -513,20 +513,20 @@ def test_running_deployment_blocks_only_the_removal_of_what_it_may_declare(
     assert run("drift", "Shop", "--strict").status == int(is_declared)
 
 
-def test_deployment_that_declares_one_element_does_not_protect_another(
+def test_deploy_that_declares_one_element_does_not_protect_another(
     run: CliRunner, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     parent = create_user_with_inline_policies()
     put_state("Shop", {"Parent": parent.row})
     parent.attach(2)
-    start_deployment(FakeCloudFormation(monkeypatch), {"Policy": parent.attach(1)})
+    start_deploy(FakeCloudFormation(monkeypatch), {"Policy": parent.attach(1)})
     assert run(*REVERT).status == 2
     assert parent.read() == ["p1"]
 
 
 @pytest.mark.parametrize(("kind", "status"), [("inline", "FAILED"), ("bucket", "IN_PROGRESS")])
 @pytest.mark.parametrize("is_waiting", [True, False])
-def test_unfinished_deployment_leaves_only_a_finished_declaration_in_force(
+def test_unfinished_deploy_leaves_only_a_finished_declaration_in_force(
     run: CliRunner, monkeypatch: pytest.MonkeyPatch, kind: str, status: str, *, is_waiting: bool
 ) -> None:
     row, policy, put, _ = create_policy_target(kind)

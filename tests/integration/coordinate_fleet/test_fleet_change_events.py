@@ -154,7 +154,7 @@ def test_event_alerts_the_edit_of_a_discovered_stack(fleet: EventFleet) -> None:
     assert fleet.send_event() == 1, "a cached listing does not hide a new stack"
 
 
-def test_stack_is_scanned_daily_after_a_deployment_and_on_request(fleet: EventFleet) -> None:
+def test_stack_is_scanned_daily_after_a_deploy_and_on_request(fleet: EventFleet) -> None:
     assert not fleet.is_scanned()
     fleet.deploy(MEMBER, "Shop", DelaySeconds=0)
     assert [fleet.is_scanned(), fleet.is_scanned(), fleet.is_scanned(24)] == [True, False, True]
@@ -315,7 +315,7 @@ def test_mark_survives_until_a_run_has_scanned_it(fleet: EventFleet) -> None:
     assert [fleet.is_scanned(), fleet.is_scanned()] == [True, False]
 
 
-def test_marked_scan_during_a_deployment_is_repeated(fleet: EventFleet) -> None:
+def test_marked_scan_during_a_deploy_is_repeated(fleet: EventFleet) -> None:
     lock = {"Bucket": f"cdkd-state-{MEMBER}", "Key": "cdkd/Shop/us-east-1/lock.json"}
     body = {"owner": "ci", "timestamp": 0, "expiresAt": 2**42, "operation": "deploy"}
     fleet.client(MEMBER, "s3").put_object(**lock, Body=json.dumps(body))

@@ -18,11 +18,7 @@ from driftwarden.reports.storage.keys import ORGANIZATION_KEY
 from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
 from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_value.redact import Redactor
-from tests.support.handlers.fleet import (
-    ACCOUNTS,
-    SECRET,
-    list_messages,
-)
+from tests.support.handlers.fleet import ACCOUNTS, SECRET, list_messages
 from tests.support.handlers.organization import (
     FIRST,
     MANAGEMENT,
@@ -81,7 +77,7 @@ def test_a_missing_management_template_alerts_once_with_the_fix(organization: Or
 def test_an_upgrade_loses_no_stack_while_the_stack_sets_are_replaced(
     organization: Organization, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOY_TIME", timedelta(0))
     organization.is_delegated, organization.denied = True, {MANAGEMENT}
     assert organization.run() == ([FIRST, SECOND], [])
     organization.denied = {MANAGEMENT, FIRST, SECOND}
@@ -101,7 +97,7 @@ def test_a_new_account_alerts_once_after_the_stack_set_had_time(
     organization.denied = {SECOND}
     assert organization.run() == ([FIRST], [])
     assert len(organization.fleet.harness.report("fleets/shops/inventory.json")["gaps"]) == 1
-    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOYMENT_TIME", timedelta(0))
+    monkeypatch.setattr(member_accounts, "_ROLE_DEPLOY_TIME", timedelta(0))
     _, (alert,) = organization.run()
     (message,) = list_messages(alert)
     assert SECOND in message

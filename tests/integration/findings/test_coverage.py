@@ -40,7 +40,7 @@ def test_value_that_becomes_unknown_alerts_once_each_time(stack: EditedStack) ->
         assert not stack.scan()
 
 
-def test_loss_is_not_forgotten_in_a_failed_read_a_partial_scan_or_a_deployment(stack: EditedStack) -> None:
+def test_loss_is_not_forgotten_in_a_failed_read_a_partial_scan_or_a_deploy(stack: EditedStack) -> None:
     stack.declare("Queue", VisibilityTimeout=UNKNOWN)
     assert not stack.list_notices(fault="GetQueueAttributes") + stack.list_notices(only="Role")
     stack.lock()
@@ -87,7 +87,7 @@ def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: p
     assert not stack.scan(only="Role") + stack.scan() + stack.scan()
 
 
-def test_upgrade_does_not_hide_the_loss_of_a_deployment(
+def test_upgrade_does_not_hide_the_loss_of_a_deploy(
     stack: EditedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("driftwarden.findings.health.coverage.__version__", "next")
@@ -129,7 +129,7 @@ def test_empty_resource_list_fails_the_scan(stack: EditedStack) -> None:
     assert [alert["kind"] for alert in stack.scan()] == ["failed"]
 
 
-def test_edit_that_a_running_deployment_declares_is_not_clean(stack: EditedStack) -> None:
+def test_edit_that_a_running_deploy_declares_is_not_clean(stack: EditedStack) -> None:
     stack.live["Queue"] = 77
     assert stack.scan()
     stack.declare("Queue", VisibilityTimeout=77)

@@ -433,7 +433,7 @@ def test_history_with_a_damaged_hash_is_invalid(stack: WatchedStack) -> None:
         FindingHistory.parse(body)
 
 
-def test_value_that_only_a_running_deployment_showed_sends_no_alert(stack: WatchedStack) -> None:
+def test_value_that_only_a_running_deploy_showed_sends_no_alert(stack: WatchedStack) -> None:
     stack.lock()
     stack.live["Function"] = 2
     stack.function_settings["Handler"] = "other.main"

@@ -29,7 +29,7 @@ def lock_neighbour(stack: WatchedStack) -> None:
     stack.objects[NEIGHBOUR_LOCK] = json.dumps({"operation": "deploy", "expiresAt": 1e15}).encode()
 
 
-def test_ordinary_deployment_of_another_stack_sends_nothing(stack: WatchedStack) -> None:
+def test_ordinary_deploy_of_another_stack_sends_nothing(stack: WatchedStack) -> None:
     stack.deploy_neighbour(1, *RUNNING)
     stack.live["Extra"] = 1
     assert not stack.scan()
@@ -38,7 +38,7 @@ def test_ordinary_deployment_of_another_stack_sends_nothing(stack: WatchedStack)
 
 
 @pytest.mark.parametrize("has_ended", [True, False])
-def test_new_finding_is_held_until_the_deployment_ends_or_for_an_hour(
+def test_new_finding_is_held_until_the_deploy_ends_or_for_an_hour(
     stack: WatchedStack, *, has_ended: bool
 ) -> None:
     lock_neighbour(stack)
@@ -70,7 +70,7 @@ def test_finding_is_held_only_if_the_next_scan_is_within_the_hour(
     assert [alert["severity"] for alert in stack.scan()] == ["critical"]
 
 
-def test_deployment_holds_no_alert_that_it_cannot_explain(stack: WatchedStack) -> None:
+def test_deploy_holds_no_alert_that_it_cannot_explain(stack: WatchedStack) -> None:
     stack.deploy_neighbour(1, *RUNNING)
     stack.live["Admin"] = 1
     assert [alert["severity"] for alert in stack.scan()] == ["critical"]
@@ -97,7 +97,7 @@ def test_partial_scan_queues_a_rescan_of_a_held_finding(
     assert [write["logicalId"] for request in queued for write in request["touched"]] == ["Role"]
 
 
-def test_finding_ends_as_declared_only_after_the_deployment(stack: WatchedStack) -> None:
+def test_finding_ends_as_declared_only_after_the_deploy(stack: WatchedStack) -> None:
     stack.live["Extra"] = 2
     assert stack.scan()
     stack.deploy_neighbour(2, "UPDATE_IN_PROGRESS", "CREATE_COMPLETE")

@@ -37,7 +37,7 @@ def test_approved_revert_restores_the_template_value(gate: GateHarness, cfn: Fak
     assert not [key for key in keys if "/Shop/" in key]
 
 
-def test_approved_revert_waits_for_a_deployment_and_then_notices_its_change(
+def test_approved_revert_waits_for_a_deploy_and_then_notices_its_change(
     gate: GateHarness, cfn: FakeCloudFormation
 ) -> None:
     plan = gate.approved()

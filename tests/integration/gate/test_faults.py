@@ -213,7 +213,7 @@ class TestExecution:
         assert gate.execute(plan) == {"results": {"reverted": 2}}
         assert gate.calls.writes == ["SetQueueAttributes returns"]
 
-    def test_deployment_lock_defers_execution(self, gate: GateHarness) -> None:
+    def test_deploy_lock_defers_execution(self, gate: GateHarness) -> None:
         gate.drift()
         plan = gate.approved()
         lock = {"owner": "deploy", "timestamp": 0, "expiresAt": 32_503_680_000_000, "operation": "deploy"}

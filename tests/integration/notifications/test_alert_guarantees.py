@@ -132,7 +132,7 @@ def test_ignoring_undeclared_values_resolves_nothing(stack: WatchedStack) -> Non
 
 
 @pytest.mark.parametrize(("value", "kind"), [(90, "drift"), (30, "resolved")])
-def test_change_during_a_deployment_is_alerted_after_it(stack: WatchedStack, value: int, kind: str) -> None:
+def test_change_during_a_deploy_is_alerted_after_it(stack: WatchedStack, value: int, kind: str) -> None:
     edit(stack, Queue=5)
     stack.lock()
     assert not edit(stack, Queue=value)

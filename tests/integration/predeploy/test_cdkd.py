@@ -1,4 +1,4 @@
-"""The pre-deploy check of cdkd stacks, and how a finding ends when a deployment undoes the edit."""
+"""The pre-deploy check of cdkd stacks, and how a finding ends when a deploy undoes the edit."""
 
 from __future__ import annotations
 
@@ -133,7 +133,7 @@ def test_asset_locations_and_parameters_are_resolved_as_cdkd_does(
     "reference",
     [{"Fn::ImportValue": "Size"}, {"Fn::GetStackOutput": {"StackName": "Base", "OutputName": "Size"}}],
 )
-def test_output_of_another_stack_changes_in_the_same_deployment(
+def test_output_of_another_stack_changes_in_the_same_deploy(
     harness: ScannerHarness, queue: ShopStack, tmp_path: Path, reference: Any
 ) -> None:
     state = {"version": 8, "resources": {}, "outputs": {"Size": "1"}}
@@ -183,7 +183,7 @@ def test_cloudformation_stack_does_not_pass_as_a_new_cdkd_stack(queue: ShopStack
         (90, {"VisibilityTimeout": 90}, "declared"),
     ],
 )
-def test_end_of_a_finding_says_whether_a_deployment_undid_the_edit(
+def test_end_of_a_finding_says_whether_a_deploy_undid_the_edit(
     harness: ScannerHarness, queue: ShopStack, live: int, declared: Any, state: str
 ) -> None:
     edit(queue, VisibilityTimeout=90)

@@ -194,7 +194,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
     monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", fail)
 
 
-@pytest.mark.usefixtures("config_file_installation")
+@pytest.mark.usefixtures("config_file_deployment")
 def test_denied_asset_is_a_quiet_gap_while_the_snapshot_watches_the_code(
     harness: ScannerHarness, shop: ShopStack, live: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -41,7 +41,7 @@ def scan_quietly(case: Mapping[str, Any], live: Any) -> dict[str, WatchedResourc
 def iter_edits(
     prop: PropertyContext, declared: Any, live: Any, path: PropertyPath
 ) -> Iterator[tuple[str, PropertyPath]]:
-    """Yield the undeclared scalars to change, and the optional declared ones to set after the deployment."""
+    """Yield the undeclared scalars to change, and the optional declared ones to set after the deploy."""
     if isinstance(live, list) and isinstance(declared, list) and len(live) == len(declared) == 1:
         if isinstance(live[0], dict):
             yield from iter_edits(prop.element, declared[0], live[0], (*path, 0))
@@ -107,7 +107,7 @@ def test_sources_find_the_same_edits_of_recorded_resources() -> None:
 
 
 def find_added_by_snapshot(source: str, case: Mapping[str, Any]) -> set[str]:
-    """Scan the read after the deployment, then the later one. Return the findings that a first scan lacks."""
+    """Scan the read after the deploy, then the later one. Return the findings that a first scan lacks."""
     resource = watch(source, case, case["observedProperties"])
     resource.scan()
     return set(resource.scan(case["aws"])) - set(watch(source, case, case["aws"]).scan())

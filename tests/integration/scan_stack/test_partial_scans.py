@@ -168,7 +168,7 @@ class TestDuringADeploy:
             shop.scan("Orders")
 
 
-class TestDeploymentWrites:
+class TestDeployWrites:
     def test_write_before_the_last_deploy_is_scanned(self, shop: PartialScanStack) -> None:
         shop.edit("Orders")
         before = datetime.now(UTC) - timedelta(minutes=3)

@@ -45,7 +45,7 @@ def stacks(harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> Stacks:
     return Stacks(harness, monkeypatch)
 
 
-def test_policy_is_quiet_until_its_hidden_part_changes_outside_a_deployment(
+def test_policy_is_quiet_until_its_hidden_part_changes_outside_a_deploy(
     stacks: Stacks, assert_no_leaks: Callable[[Mapping[str, str]], None]
 ) -> None:
     stacks.deploy_team()
@@ -80,7 +80,7 @@ def test_deleted_policy_must_return_with_its_earlier_document(stacks: Stacks) ->
     assert stacks.is_drifted(SECOND)
 
 
-def test_deployment_does_not_explain_a_critical_document(stacks: Stacks) -> None:
+def test_deploy_does_not_explain_a_critical_document(stacks: Stacks) -> None:
     stacks.deploy_team()
     assert not stacks.is_drifted(FIRST)
     stacks.deploy_team()

@@ -1,4 +1,4 @@
-"""A stack with a security group, for tests of running and failed deployments."""
+"""A stack with a security group, for tests of running and failed deploys."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ GROUP = "AWS::EC2::SecurityGroup"
 def start_update(
     account: Account, resources: dict[str, Any], status: str = "UPDATE_IN_PROGRESS"
 ) -> FakeStack:
-    """Start a deployment that has not reached any resource yet."""
+    """Start a deploy that has not reached any resource yet."""
     rows = deepcopy(account.cfn.stacks["Shop"].rows)
     stack = account.cfn.deploy("Shop", resources)
     stack.rows = rows

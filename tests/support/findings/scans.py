@@ -9,7 +9,7 @@ from driftwarden.core.findings import Gap, Suppression
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.severity import Severity, SeverityLevel
-from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.tracking.indexed_scan import IndexedScan, ScanInputs
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanFailure, ScanMetadata, ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
@@ -17,7 +17,7 @@ from tests.support.notifications.builders import HIGH, NOW, A
 from tests.support.reports.builders import ScannedResource, make_report, make_resource
 
 FAILED = {"error": ScanFailure.model_validate({"class": "StateError", "message": "Denied."})}
-DEPLOYING = {"during_deployment": "A is UPDATE_IN_PROGRESS"}
+DEPLOYING = {"during_deploy": "A is UPDATE_IN_PROGRESS"}
 ONLY_QUEUE = {"scanned_resources": ["Queue"]}
 ONLY_OTHER = {"scanned_resources": ["Other"]}
 
@@ -54,5 +54,5 @@ def make_scan(*resources: ScannedResource, **fields: Any) -> ScanReport:
     return report.model_copy(update=fields)
 
 
-def make_evidence(scan: ScanReport, **inputs: Any) -> ScanEvidence:
-    return ScanEvidence(scan, ScanInputs(**inputs))
+def make_evidence(scan: ScanReport, **inputs: Any) -> IndexedScan:
+    return IndexedScan(scan, ScanInputs(**inputs))

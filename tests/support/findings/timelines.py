@@ -15,7 +15,7 @@ from driftwarden.core.stacks import StateOrigin
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.notifications.alert.model import AlertFinding, AlertNotice
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.context import StoredReport
@@ -100,8 +100,8 @@ class ScanTimeline:
         return self.apply(document, alert_fails=alert_fails)
 
     def apply(self, document: ScanReport, *, alert_fails: bool = False) -> ScanAlert:
-        evidence, now = ScanEvidence(document, assume_ends(document, self.history)), document.finished_at
-        history = apply_scan(self.history, evidence)
+        indexed, now = IndexedScan(document, assume_ends(document, self.history)), document.finished_at
+        history = apply_scan(self.history, indexed)
         situation = Situation.for_listed_stack(history.stack_id, now, is_run=not document.is_partial)
         if self.is_manual and not document.is_partial:
             situation = replace(situation, manual_stacks={history.stack_id})

@@ -51,7 +51,7 @@ class ChangeCheck:
                 self._settle(name)  # It is known already, and no news once the rules are valid again.
             elif finding.suppression or name in hidden:
                 self.forget(name)
-            elif not (report.during_deployment or finding.awaits_deployment):
+            elif not (report.during_deploy or finding.awaits_deployment):
                 if not is_known:
                     self.unsent.append((name, "set"))
                 self._values[name] = self._stack.live[name]

@@ -19,7 +19,7 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import FindingEnd, FindingState
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.tracking.indexed_scan import IndexedScan, ScanInputs
 from driftwarden.notifications.alert.build import build_alert_document
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.model import AlertDocument
@@ -91,7 +91,7 @@ def build_first_alert(
     empty = FindingHistory(
         stack=document.stack, region=document.region, account=document.account, source=document.source
     )
-    history = apply_scan(empty, ScanEvidence(document))
+    history = apply_scan(empty, IndexedScan(document))
     now = document.finished_at
     situation = Situation.for_listed_stack(history.stack_id, now, is_run=True)
     (message,) = decide(list_updates(history, now), history.sent, situation).messages
@@ -104,11 +104,11 @@ def build_first_alert(
 
 def assume_ends(document: ScanReport, history: FindingHistory) -> ScanInputs:
     """Return the inputs of a scan that proved the end of each finding whose path it found clean."""
-    names, evidence = {resource.logical_id for resource in document.resources}, ScanEvidence(document)
+    names, indexed = {resource.logical_id for resource in document.resources}, IndexedScan(document)
     ends = {
         f.key: FindingEnd(FindingState.RESOLVED if f.logical_id in names else FindingState.REMOVED)
         for f in history.list_live_findings()
-        if evidence.was_path_compared(f.logical_id, path := parse_path(f.path))
+        if indexed.was_path_compared(f.logical_id, path := parse_path(f.path))
         and not overlaps(
             path, (other.path for other in document.findings if other.logical_id == f.logical_id)
         )

@@ -13,7 +13,7 @@ from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.report.document import (
     FindingRow,
     FleetReport,
@@ -47,7 +47,7 @@ def make_row(stack: str, level: SeverityLevel | None = None, **more: object) -> 
 
 def build_row_of_scan(scan: ScanReport, owner: str = "") -> StackRow:
     empty = FindingHistory(stack=scan.stack, region=scan.region, source=SourceKind.CDKD, owner=owner)
-    return build_row(apply_scan(empty, ScanEvidence(scan)))
+    return build_row(apply_scan(empty, IndexedScan(scan)))
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.fleet.report.rows import build_row
 from driftwarden.notifications.digest.document import DigestMessage
@@ -52,7 +52,7 @@ def render_sample_pages() -> dict[str, str]:
     """Return the pages `status`, `report` and `digest`. Each links to a key as `#KEY`."""
     scan = _build_scan()
     empty = FindingHistory(stack=scan.stack, region=scan.region, source=SourceKind.CDKD, account=scan.account)
-    history = apply_scan(empty, ScanEvidence(scan))
+    history = apply_scan(empty, IndexedScan(scan))
     row = build_row(history)
     row.findings[:] = [replace(item, who=_WRITES.get(item.logical_id)) for item in row.findings]
     pages = {

@@ -84,8 +84,8 @@ class StubbedResource(ScannerMemory):
     def forget_read(self, name: str) -> None:
         """Make the snapshot that of a release which did not read a property or collection."""
         assert self.snapshot and self.snapshot.deployment
-        deployment = self.snapshot.deployment
-        observed = {key: value for key, value in (deployment.undeclared_values or {}).items() if key != name}
-        formats = {key: value for key, value in deployment.read_formats.items() if key != name}
-        deployment = deployment.model_copy(update={"undeclared_values": observed, "read_formats": formats})
-        self.snapshot = self.snapshot.model_copy(update={"deployment": deployment})
+        deployed = self.snapshot.deployment
+        observed = {key: value for key, value in (deployed.undeclared_values or {}).items() if key != name}
+        formats = {key: value for key, value in deployed.read_formats.items() if key != name}
+        deployed = deployed.model_copy(update={"undeclared_values": observed, "read_formats": formats})
+        self.snapshot = self.snapshot.model_copy(update={"deployment": deployed})

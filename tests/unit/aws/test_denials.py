@@ -25,7 +25,7 @@ KEY = "arn:aws:kms:us-east-1:111122223333:key/1"
 SECRET = "arn:aws:secretsmanager:us-east-1:111122223333:secret:db"
 PARAMETER = "arn:aws:ssm:us-east-1:111122223333:parameter/db"
 
-pytestmark = pytest.mark.usefixtures("config_file_installation")
+pytestmark = pytest.mark.usefixtures("config_file_deployment")
 
 
 def parse_settings(advice: str) -> dict[str, Any]:

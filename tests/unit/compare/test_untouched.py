@@ -1,4 +1,4 @@
-"""Unmodified resources, as AWS returns them after a deployment, must not drift.
+"""Unmodified resources, as AWS returns them after a deploy, must not drift.
 
 Each line of `untouched.jsonl` is an input for `driftwarden compare --jsonl`, plus `edits`: property changes
 that must be detected. A new false alarm belongs in `tests/cases/comparison`.

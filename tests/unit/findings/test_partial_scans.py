@@ -47,7 +47,7 @@ class TestFindingsOutOfScope:
         assert not timeline.scan(make_drifted(), make_drifted("Other")).is_alert_due
 
     def test_keep_their_deferral_deadline(self, timeline: ScanTimeline) -> None:
-        locked: Any = {"during_deployment": "the stack is locked"}
+        locked: Any = {"during_deploy": "the stack is locked"}
         timeline.scan(make_drifted("Other"), **locked)
         timeline.scan(make_clean(), scope=QUEUE)
         assert get_logical_ids(timeline.scan(make_drifted("Other"), **locked).new) == ["Other"]

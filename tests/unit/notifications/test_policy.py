@@ -19,7 +19,7 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState
 from driftwarden.findings.model.facts import Facts, Problem
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.causes import Hold, Route, Update
 from driftwarden.notifications.policy import DeliveryPlan, decide
@@ -64,7 +64,7 @@ NEW_REGION: Final = LOST_REGION.model_copy(update={"severity": SeverityLevel.MED
 DEPLOYING: Final = Answer.unknown("Another stack is being deployed.", awaits_deployment=True)
 EVENT: Final = {"is_run": False}
 URGENT: Final = {"routes": (Route.URGENT,)}
-LOCKED: Final = {"during_deployment": "the stack is locked"}
+LOCKED: Final = {"during_deploy": "the stack is locked"}
 
 
 @dataclass(frozen=True)
@@ -297,7 +297,7 @@ def test_decision(steps: list[Step]) -> None:
         for name in step.scans:
             report = build_report(name, step, time)
             histories[name] = apply_scan(
-                histories[name], ScanEvidence(report, assume_ends(report, histories[name])), LATE_HISTORY
+                histories[name], IndexedScan(report, assume_ends(report, histories[name])), LATE_HISTORY
             )
         problems = [problem.model_copy(update={"run": now}) for problem in step.problems]
         state = state.add_notices(step.notices).track_problems(problems, lambda _: True, now)

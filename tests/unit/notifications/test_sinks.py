@@ -92,7 +92,7 @@ def test_security_hub_findings_are_refreshed_monthly(scan: SinkHarness) -> None:
 
 
 def test_deploy_defers_all_but_critical_findings(scan: SinkHarness) -> None:
-    scan(make_drifted(), make_critical(), during_deployment="locked by a deploy")
+    scan(make_drifted(), make_critical(), during_deploy="locked by a deploy")
     assert _get_hub_states(scan) == [("AuthType", "ACTIVE")]
     scan(make_drifted(), make_critical())
     assert _get_hub_states(scan) == [("AuthType", "ACTIVE"), ("VisibilityTimeout", "ACTIVE")]

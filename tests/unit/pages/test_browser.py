@@ -14,7 +14,7 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.pages.status import render_status_page
@@ -107,7 +107,7 @@ def test_pages_fit_and_filter_without_csp_violations(
         build_row(
             apply_scan(
                 FindingHistory(stack="Shop" * 30, region=scan.region, source=SourceKind.CDKD),
-                ScanEvidence(scan),
+                IndexedScan(scan),
             )
         ),
         build_unscanned_row(StackId(scan.account, scan.region, hostile.stack, SourceKind.CDKD), "x" * 300),

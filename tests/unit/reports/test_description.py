@@ -17,7 +17,7 @@ from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.summary import Summary
 from driftwarden.reports.description import (
     Entry,
-    FindingDetails,
+    FindingView,
     ResourceName,
     describe_edits,
     describe_reason,
@@ -35,10 +35,10 @@ DENIED = MissingAuthor(reason="the lookup is denied")
 SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
 
 
-def make_details(path: str = "A", **fields: Any) -> FindingDetails:
+def make_details(path: str = "A", **fields: Any) -> FindingView:
     severity = Severity(level=SeverityLevel.HIGH, rule="R", reason="")
     values: dict[str, Any] = {"summary": Summary(f"{path} changed"), "seen_at": JANUARY} | fields
-    return FindingDetails(id=path, resource=ResourceName("Group"), path=path, severity=severity, **values)
+    return FindingView(id=path, resource=ResourceName("Group"), path=path, severity=severity, **values)
 
 
 def make_actor(time: str) -> ChangeActor:

@@ -12,7 +12,7 @@ from driftwarden.core.finding_status import Certainty, ChangeActor
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingDetails, describe_edits
+from driftwarden.reports.description import Entry, FindingView, describe_edits
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands
 from tests.support.scanners import REF, make_record, scan_offline
@@ -53,9 +53,9 @@ def set_variables(**variables: str) -> dict[str, Any]:
     return {"Environment": {"Variables": declared["Variables"] | variables}}
 
 
-def attribute(finding: Finding, request_id: str = "e1", certainty: Certainty = "exact") -> FindingDetails:
+def attribute(finding: Finding, request_id: str = "e1", certainty: Certainty = "exact") -> FindingView:
     who = ChangeActor(person="ann", tool="", event="Put", time="", certainty=certainty, url=f"/{request_id}")
-    return replace(FindingDetails.from_finding(finding), who=who)
+    return replace(FindingView.from_finding(finding), who=who)
 
 
 def count_named(findings: list[Finding], certainty: Certainty = "exact") -> tuple[int, int]:

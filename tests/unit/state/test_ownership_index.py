@@ -189,7 +189,7 @@ def test_check_that_runs_out_of_time_is_incomplete(account: Account) -> None:
     assert "time limit" in account.check(timeout=0).check_unread().reason
 
 
-def test_running_deployments_are_listed_and_not_cached(account: Account) -> None:
+def test_running_deploys_are_listed_and_not_cached(account: Account) -> None:
     stack = account.cloudformation.deploy("Team", FEED)
     stack.set_status("CREATE_IN_PROGRESS")
     later = (time.time() + 3600) * 1000

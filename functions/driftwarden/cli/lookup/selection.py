@@ -42,7 +42,7 @@ from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.storage.keys import HISTORIES
 from driftwarden.reports.storage.s3 import ReportBucket
@@ -72,7 +72,7 @@ class SelectedFinding:
     stored: StoredFinding
     id: str
     finding: Finding | None
-    details: FindingDetails
+    details: FindingView
     resource: ResourceState = field(repr=False)
     path: PropertyPath
     level: SeverityLevel
@@ -116,13 +116,13 @@ class SelectedFinding:
             stored=replace(stored, tracked=None),
             id=finding.id,
             finding=finding,
-            details=FindingDetails.from_finding(finding, result),
+            details=FindingView.from_finding(finding, result),
             resource=state.records[finding.logical_id],
             path=finding.path,
             level=finding.severity.level,
             suppression=finding.suppression,
             state=state,
-            has_unfinished_deploy=bool(report.during_deployment) or not state.is_stable,
+            has_unfinished_deploy=bool(report.during_deploy) or not state.is_stable,
         )
 
     @property
@@ -267,7 +267,7 @@ class FindingSelector:
 def _reports_unfinished_deploy(report: ScanReport | None) -> bool:
     if report is None:
         return False
-    return bool(report.during_deployment or (report.state and report.state.failed_status))
+    return bool(report.during_deploy or (report.state and report.state.failed_status))
 
 
 def _find_reports_bucket(session: CommandSession) -> ReportBucket | None:

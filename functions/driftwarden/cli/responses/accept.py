@@ -39,7 +39,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.stacks import StackId
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
@@ -182,7 +182,7 @@ def _review_findings(
     return reviewed, refusals
 
 
-def _describe_value(reviewed: _Reviewed) -> FindingDetails:
+def _describe_value(reviewed: _Reviewed) -> FindingView:
     details = reviewed.item.details
     tracked = reviewed.item.stored.tracked
     if tracked and reviewed.value.finding.is_masked:

@@ -25,7 +25,7 @@ from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.pages.stacks import StackView
-from driftwarden.reports.description import Entry, FindingDetails, find_edit
+from driftwarden.reports.description import Entry, FindingView, find_edit
 from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import Offer, StackCommands
@@ -300,7 +300,7 @@ def identify_values(items: Iterable[SelectedFinding]) -> set[tuple[str, ...]]:
     return values
 
 
-def _describe_state(item: SelectedFinding) -> FindingDetails:
+def _describe_state(item: SelectedFinding) -> FindingView:
     """A report has the values of its scan. Only the history knows what has happened since."""
     details = replace(item.details, suppression=item.suppression)
     tracked = item.stored.tracked

@@ -22,7 +22,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.report.document import FindingRow, FleetReport
-from driftwarden.reports.description import FindingDetails, find_edit
+from driftwarden.reports.description import FindingView, find_edit
 from driftwarden.reports.display import format_location, sort_findings
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
@@ -38,7 +38,7 @@ class Sibling(NamedTuple):
     """Another open finding of the same resource."""
 
     finding: Finding
-    details: FindingDetails
+    details: FindingView
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,7 +56,7 @@ class Subject:
 
     commands: StackCommands
     finding: Finding | None = None
-    details: FindingDetails | None = None
+    details: FindingView | None = None
     siblings: Sequence[Sibling] = ()
     is_from_app: bool = False
     is_local: bool = True
@@ -146,9 +146,9 @@ def _describe_scanned(
     )
 
 
-def _describe(finding: Finding, tracked: Mapping[str, TrackedFinding]) -> FindingDetails:
+def _describe(finding: Finding, tracked: Mapping[str, TrackedFinding]) -> FindingView:
     """Add the author if the history has the same value. Masked values all look the same."""
-    details = FindingDetails.from_finding(finding)
+    details = FindingView.from_finding(finding)
     known = tracked.get(finding.id)
     if known and known.is_open and not finding.is_masked and has_redacted_value(known.live_hash, finding):
         return add_history(details, known)

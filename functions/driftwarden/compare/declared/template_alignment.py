@@ -22,7 +22,7 @@ def align_template(record: ResourceState, template: Properties, capture: Propert
     Args:
         record: The resource's state.
         template: Template properties.
-        capture: Properties that cdkd read from AWS at deployment.
+        capture: Properties that cdkd read from AWS after the deploy.
     """
     spec = get_declaration(record.resource_type)
     alternates = get_root_context(record.resource_type).rules.alternate_names
@@ -57,7 +57,7 @@ def locate_in_both(path: PropertyPath, template: Any, capture: Any) -> PropertyP
     Args:
         path: Property path of a difference.
         template: Template properties.
-        capture: Properties that cdkd read from AWS at deployment.
+        capture: Properties that cdkd read from AWS after the deploy.
     """
     for depth, step in enumerate(path):
         if not (isinstance(template, Mapping) and isinstance(capture, Mapping)):

@@ -24,7 +24,7 @@ def drop_uncaptured_fields(
     Args:
         record: The resource's state.
         template: Template properties.
-        capture: Properties that cdkd read from AWS at deployment.
+        capture: Properties that cdkd read from AWS after the deploy.
         live: Properties read from AWS.
     """
     root = get_root_context(record.resource_type)

@@ -44,7 +44,7 @@ class ModelValidator:
             self._returned[path][repr(value)] = value
 
     def convert_types(self, model: Model) -> Model:
-        """Convert new values to the schema's types, as a deployment does with a template's values."""
+        """Convert new values to the schema's types, as a deploy does with a template's values."""
 
         def convert(path: SchemaPath, shape: Shape, value: Any) -> Any:
             if has_type(value, shape) or repr(value) in self._returned[path]:

@@ -1,4 +1,4 @@
-"""Update a baseline with the changes that declared controllers made since the deployment.
+"""Update a baseline with the changes that declared controllers made since the deploy.
 
 A controller is a part of the stack that is meant to change a value. For example, a scheduled action sets the
 size of an Auto Scaling group. Comparison and revert both use the updated baseline, so such changes are

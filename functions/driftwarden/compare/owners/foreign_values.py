@@ -72,7 +72,7 @@ def check_candidates(
 
 
 def is_being_removed(record: ResourceState) -> bool:
-    """Return whether a running deployment's template lacks the resource, so its properties are unknown."""
+    """Return whether a running deploy's template lacks the resource, so its properties are unknown."""
     return record.is_deployed.awaits_deployment and not record.properties
 
 
@@ -83,7 +83,7 @@ def check_child(
     if "Statement" in child:
         return check_policy(owner, child, context)
     declarations = (item for item in collection.declared_by if item.resource_type == owner.resource_type)
-    return _allow_for_deployment(check_values(declarations, owner.properties, child), owner, context)
+    return _allow_for_deploy(check_values(declarations, owner.properties, child), owner, context)
 
 
 def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) -> Answer:
@@ -102,10 +102,10 @@ def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) 
         differ = ResourceDiffer.from_record(record, expected, context)
         if not differ.matches_template(differ.root.get_child(name), expected[name], live):
             answer = NO
-    return _allow_for_deployment(answer, owner, context)
+    return _allow_for_deploy(answer, owner, context)
 
 
-def _allow_for_deployment(answer: Answer, owner: ResourceState, context: ComparisonContext) -> Answer:
+def _allow_for_deploy(answer: Answer, owner: ResourceState, context: ComparisonContext) -> Answer:
     """Return `answer`, or unknown if the owner's declaration may not be the one that is deployed.
 
     A failed or unfinished owner makes any answer unknown. A mismatch with another stack stays NO only if that

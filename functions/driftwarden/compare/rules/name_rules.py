@@ -229,7 +229,7 @@ DEPLOY_INPUT = re.compile(
     r"AssumeRoleRegion|AutoPublish|BlockPublicPolicy|CallAs|FinalSnapshotName|Force(UpdateEnabled)?"
     r"|OperationPreferences|PeerRoleArn|PendingWindowInDays|UpdateMethod|WaitFor\w+|\w+On(Update|\w*Deletion)"
 )
-"""Write-only properties that only control a deployment or deletion, such as `PendingWindowInDays`."""
+"""Write-only properties that only control a deploy or deletion, such as `PendingWindowInDays`."""
 
 CREDENTIAL = re.compile(
     r"(Password|AuthToken|OAuthToken|AccessToken|SecretToken|HECToken|AccessKey|ClientSecret|PrivateKey|SharedSecret)$",

@@ -25,7 +25,7 @@ class TypeRules:
         schema: The CloudFormation registry schema.
         property_specs: Our own rules for each property.
         never_read_back: Paths that no read returns, such as passwords.
-        deploy_inputs: Paths that only control a deployment or address the resource.
+        deploy_inputs: Paths that only control a deploy or address the resource.
         immutable: Paths that nobody can change or remove, even by creating the resource again.
         has_service_reader: Whether the resource is read through its service API instead of Cloud Control.
         covered: The properties that the reader can return. None if it returns a whole model.

@@ -12,14 +12,14 @@ from typing import Final
 from driftwarden.core.formatting.timestamps import EPOCH, has_elapsed, is_before
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, FindingState, Revision, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.findings.tracking.revisions import MAX_HOLD
 
 _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 """The longest time between the runs of an hourly schedule, which has a flexible window."""
 
 
-def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: ScanEvidence) -> bool:
+def can_wait_for_author(revision: Revision, before: FindingHistory, scan: IndexedScan) -> bool:
     """Return whether CloudTrail can still change the author, and the next scan is soon enough to decide.
 
     That can be so even if a person is already named, because another writer may still appear. The scans
@@ -34,13 +34,13 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, evidence: Sc
     if author.lookup_error == "denied":
         return False  # The next lookup will be denied too.
 
-    now = evidence.document.finished_at
-    next_scan_within = evidence.inputs.next_scan_within
+    now = scan.document.finished_at
+    next_scan_within = scan.inputs.next_scan_within
     if has_elapsed(revision.seen_at, now, EVENT_HISTORY_LAG):
         next_lookup = max(next_scan_within, EVENT_HISTORY_LAG)
         return not has_elapsed(revision.seen_at, now, MAX_HOLD - next_lookup)
     was_seen = not is_before(before.scanned_at, revision.seen_at)
-    is_second_full_scan = not evidence.document.is_partial and was_seen
+    is_second_full_scan = not scan.document.is_partial and was_seen
     if is_second_full_scan and not author.role:
         # Only frequent scans may wait for several runs. Zero means that the interval is unknown.
         return timedelta() < next_scan_within < EVENT_HISTORY_LAG

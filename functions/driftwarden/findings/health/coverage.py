@@ -4,7 +4,7 @@ For example, a deploy replaces a queue's literal policy with a value that cannot
 `coverage` has what the last scans compared, by logical id.
 
 For each resource, the history has a hash per declared path, marked as compared or not. For example,
-`+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a deployment can reorder a
+`+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a deploy can reorder a
 list. A path was lost if its hash is now compared less often and uncompared more often, so neither a new
 declaration nor a removed one is a loss.
 """
@@ -27,7 +27,7 @@ from driftwarden.core.model import Outcome, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.document import Notice
 from driftwarden.resources.registry import find_parent_type, select_reader
 from driftwarden.secrets.by_value.redact import Redactor
@@ -40,18 +40,18 @@ _COMPARED: Final = "+"
 _UNCOMPARED: Final = "-"
 
 
-def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def track_coverage(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return the history with the scan's coverage, and a notice for each loss.
 
     A gap that the user can clear is alerted as an incomplete scan instead, and leaves the coverage as it was.
     """
-    document = evidence.document
-    records = evidence.inputs.records
-    if document.error or document.during_deployment or history.ref.is_placeholder:
+    document = scan.document
+    records = scan.inputs.records
+    if document.error or document.during_deploy or history.ref.is_placeholder:
         return history
     if document.state and document.state.failed_status:
         return history  # The failure has its own notice. A loss that outlasts it is announced then.
-    before = _get_comparable_coverage(history, evidence)
+    before = _get_comparable_coverage(history, scan)
     after: dict[str, str] = {}
     if document.is_partial:
         after = dict(before)
@@ -73,7 +73,7 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
             for path, reason in uncompared.items()
             if is_no_longer_compared(path, before.get(name, ""), after[name])
         }
-        notices.extend(_iter_loss_notices(resource, lost, findings.get(name, ()), evidence.inputs.redactor))
+        notices.extend(_iter_loss_notices(resource, lost, findings.get(name, ()), scan.inputs.redactor))
 
     has_lost_all_resources = bool(before) and not after and not document.uncompared
     if has_lost_all_resources:
@@ -82,13 +82,13 @@ def track_coverage(history: FindingHistory, evidence: ScanEvidence) -> FindingHi
     return history.add_notices(notices).model_copy(update=update)
 
 
-def _get_comparable_coverage(history: FindingHistory, evidence: ScanEvidence) -> Mapping[str, str]:
+def _get_comparable_coverage(history: FindingHistory, scan: IndexedScan) -> Mapping[str, str]:
     """Return the earlier coverage, or none if a difference from it would be no loss."""
     # Another release can name other gaps. They are no loss unless the stack changed too.
     is_only_upgrade = (
-        history.coverage_release != __version__ and history.revision == evidence.inputs.stack_revision
+        history.coverage_release != __version__ and history.revision == scan.inputs.stack_revision
     )
-    if is_only_upgrade or evidence.document.destroyed:
+    if is_only_upgrade or scan.document.destroyed:
         return {}
     return history.coverage
 

@@ -11,7 +11,7 @@ def track_failure(before: FindingHistory, after: FindingHistory, document: ScanR
     A retry that ends in the same status is no news. The notice of a stack also covers its nested stacks.
     """
     origin = document.state
-    if origin is None or document.during_deployment or origin.failed_status == before.failed_status:
+    if origin is None or document.during_deploy or origin.failed_status == before.failed_status:
         return after
     after = after.model_copy(update={"failed_status": origin.failed_status})
     has_failed_itself = origin.failed_stack == document.stack

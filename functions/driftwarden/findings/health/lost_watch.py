@@ -18,7 +18,7 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
 
     The first such scan is alerted only as incomplete, because throttling can cause it.
     """
-    if document.is_partial or document.during_deployment:
+    if document.is_partial or document.during_deploy:
         return history
     was_compared_before = any(history.coverage.values())
     is_unreadable = _has_read_nothing(document) and was_compared_before

@@ -43,7 +43,7 @@ def record_scan(history: FindingHistory, document: ScanReport) -> FindingHistory
 
 def _is_conclusive(document: ScanReport) -> bool:
     """Return whether the scan would have shown an edit of the resources that it read."""
-    return not (document.error or document.during_deployment or document.snapshot_reset)
+    return not (document.error or document.during_deploy or document.snapshot_reset)
 
 
 def _find_recheck_time(history: FindingHistory, document: ScanReport) -> datetime | None:
@@ -105,8 +105,8 @@ def _list_gaps(report: ScanReport) -> list[str]:
     gaps = []
     if not report.resources and not report.error:
         gaps.append("The stack has no resource to compare.")
-    if report.during_deployment:
-        gaps.append(f"The scan ran during a deploy: {report.during_deployment}")
+    if report.during_deploy:
+        gaps.append(f"The scan ran during a deploy: {report.during_deploy}")
     gaps.extend(list_warnings((), report.resources))
     gaps.extend(list_unsupported(report.resources))
     gaps.extend(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources))

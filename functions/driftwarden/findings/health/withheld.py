@@ -19,7 +19,7 @@ def track_withheld_reads(history: FindingHistory, document: ScanReport) -> Findi
 
     Call it after `track_coverage`, whose notice is enough if an earlier scan could read the value.
     """
-    if document.error or document.during_deployment or history.ref.is_placeholder:
+    if document.error or document.during_deploy or history.ref.is_placeholder:
         return history
     announced = set(history.withheld_reads)
     announced.update(

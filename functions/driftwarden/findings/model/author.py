@@ -30,7 +30,7 @@ class AuthorQuery:
     """What a lookup needs to know about a value, which may no longer be live.
 
     Attributes:
-        after: Start of the last scan that did not show the value. If None, the last deployment is used.
+        after: Start of the last scan that did not show the value. If None, the last deploy is used.
         seen_at: When a scan first showed it.
         scalar_hashes: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
         is_removed: The property or element no longer exists.

@@ -13,15 +13,15 @@ from driftwarden.findings.model.parts import (
     Assessment,
     Attribution,
     Closure,
-    ResourceNames,
     Timeline,
     TrackedEvidence,
+    TrackedResource,
     ValueDetails,
 )
 from driftwarden.reports.stored_dataclasses import StoredDataclass, dump_dataclass
 
 _PARTS: Final[dict[str, Any]] = {
-    "resource": Annotated[ResourceNames, StoredDataclass()],
+    "resource": Annotated[TrackedResource, StoredDataclass()],
     "value": Annotated[ValueDetails, StoredDataclass()],
     "assessment": Annotated[Assessment, StoredDataclass()],
     "timeline": Annotated[Timeline, StoredDataclass()],

@@ -19,7 +19,7 @@ from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.notices.retained import describe_retained
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.description import describe_suppression
 from driftwarden.reports.display import format_difference, format_location
 from driftwarden.reports.document import Notice, ScanReport
@@ -32,11 +32,11 @@ _DESTROYED: Final = Notice(
 _RECREATED: Final = Notice(kind=_DESTROYED.kind, message="The stack was deleted, and now exists again.")
 
 
-def track_notices(before: FindingHistory, history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def track_notices(before: FindingHistory, history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return the `history` after a scan with the scan's new notices queued for an alert."""
-    reported = [*evidence.document.notices, *iter_suppression_notices(evidence.document)]
+    reported = [*scan.document.notices, *iter_suppression_notices(scan.document)]
     pending = _list_pending(before, history, reported)
-    active = _list_active(history, reported, evidence)
+    active = _list_active(history, reported, scan)
     return history.model_copy(update={"pending_notices": pending, "active_notices": active})
 
 
@@ -58,15 +58,15 @@ def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[
     return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
 
 
-def _list_active(history: FindingHistory, reported: list[Notice], evidence: ScanEvidence) -> list[Notice]:
+def _list_active(history: FindingHistory, reported: list[Notice], scan: IndexedScan) -> list[Notice]:
     """List the lasting notices that the scan reported, and the earlier ones that it could not check."""
-    document = evidence.document
+    document = scan.document
     unchecked = {resource.logical_id for resource in document.uncompared}
     unchecked.update(finding.logical_id for finding in document.findings if finding.awaits_deployment)
 
     active = [notice for notice in reported if notice.kind in _LASTING_KINDS]
     for notice in history.active_notices:
-        if notice.logical_id in unchecked or not evidence.was_compared(notice.logical_id):
+        if notice.logical_id in unchecked or not scan.was_compared(notice.logical_id):
             active.append(notice)
     return list(dict.fromkeys(active))
 

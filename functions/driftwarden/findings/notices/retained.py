@@ -7,7 +7,7 @@ from typing import Final
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.history import FindingHistory, RetainedResource
-from driftwarden.findings.tracking.evidence import ScanEvidence, ScanInputs
+from driftwarden.findings.tracking.indexed_scan import IndexedScan, ScanInputs
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 from driftwarden.secrets.text.references import may_contain_secrets
 
@@ -16,20 +16,20 @@ _RETENTION: Final = timedelta(days=7)
 _MAX_NAMED: Final = 10
 
 
-def track_retained(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def track_retained(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return the history with the stack's retained resources, and with the time at which each has left."""
-    document = evidence.document
+    document = scan.document
     if document.error and not document.destroyed:
         return history
 
     now = document.finished_at
-    retained = list(_iter_retained(evidence.inputs))
-    current_ids = {(record.resource_type, record.physical_id) for record in evidence.inputs.records.values()}
+    retained = list(_iter_retained(scan.inputs))
+    current_ids = {(record.resource_type, record.physical_id) for record in scan.inputs.records.values()}
     current_ids.update((resource.type, resource.physical_id) for resource in retained)
     for old in history.retained:
         if (old.type, old.physical_id) in current_ids:
             continue
-        if not old.left_at and document.during_deployment:
+        if not old.left_at and document.during_deploy:
             retained.append(old)  # A rollback can bring it back.
         elif not old.left_at:
             retained.append(old.model_copy(update={"left_at": now}))

@@ -11,23 +11,23 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice
 
 
-def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def check_reverts(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Settle each unconfirmed revert once, so that a later edit of the same value is not blamed on it.
 
     Args:
         history: The history, already updated with the scan's findings.
-        evidence: The scan.
+        scan: The scan.
 
     Returns:
         A copy in which confirmed findings are closed as reverted, and overdue reverts have a notice.
     """
-    document = evidence.document
-    reverts = evidence.inputs.unconfirmed_reverts
+    document = scan.document
+    reverts = scan.inputs.unconfirmed_reverts
     if not reverts:
         return history
     settled = {revert.id for revert in reverts}.intersection(history.settled_reverts)
@@ -40,7 +40,7 @@ def check_reverts(history: FindingHistory, evidence: ScanEvidence) -> FindingHis
         if remaining and parse_timestamp(revert.due_at) <= document.started_at:
             settled.add(revert.id)
             notices.append(_build_notice(revert, remaining))
-        elif not remaining and evidence.was_path_compared(revert.logical_id, revert.path):
+        elif not remaining and scan.was_path_compared(revert.logical_id, revert.path):
             settled.add(revert.id)
             findings = [_credit_revert(finding, revert) for finding in findings]
     update = {"findings": findings, "settled_reverts": sorted(settled)}

@@ -22,7 +22,7 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRu
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.document import Notice
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.references import MASK
@@ -111,10 +111,10 @@ class RuleFileFacts(Facts):
         return sorted({*self.seen, *(key[:_HASH_LENGTH] for key in keys)})
 
 
-def track_rules(history: FindingHistory, evidence: ScanEvidence) -> FindingHistory:
+def track_rules(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return the history with the rules that can apply to the stack, and those that the scan used."""
-    inputs = evidence.inputs
-    document = evidence.document
+    inputs = scan.inputs
+    document = scan.document
     if inputs.rules is None:
         return history
     rules = [rule for rule in inputs.rules if fnmatchcase(document.stack, rule.stack)]

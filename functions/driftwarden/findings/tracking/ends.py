@@ -15,7 +15,7 @@ from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.findings.model.finding import END_REASONS, FindingEnd, FindingState, TrackedFinding
 from driftwarden.findings.model.value_hashes import identify_value
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
 _MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
@@ -28,7 +28,7 @@ _SUPPRESSIONS: Final = {
 """In order of precedence: a finding that is both accepted and ignored ends as accepted."""
 
 
-def find_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
+def find_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
     """Return how an open or ignored finding ended, or None if the scan does not prove an end.
 
     Call it for a finding that the scan does not report as open. The first case that applies decides:
@@ -39,79 +39,79 @@ def find_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | No
        change. It is resolved.
     4. The stack was destroyed, or the scan has a proof in `ScanInputs.proved_ends`.
     """
-    if hidden := _find_hidden_end(evidence, finding):
+    if hidden := _find_hidden_end(scan, finding):
         return hidden
-    if not evidence.was_compared(finding.logical_id):
+    if not scan.was_compared(finding.logical_id):
         return None
-    if finding.is_scan_health or find_managing_tool_change(evidence, finding):
+    if finding.is_scan_health or find_managing_tool_change(scan, finding):
         return FindingEnd(FindingState.RESOLVED)
-    return _find_proved_end(evidence, finding)
+    return _find_proved_end(scan, finding)
 
 
-def _find_hidden_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
+def _find_hidden_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
     """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
     if finding.is_open:
-        role = _find_ignored_overwriter(evidence, finding)
+        role = _find_ignored_overwriter(scan, finding)
         if role and not _replaces_own_value(finding, role):
             return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
 
-    suppressions = _find_suppressions(evidence, finding)
+    suppressions = _find_suppressions(scan, finding)
     for state, kind in _SUPPRESSIONS.items():
         if kind in suppressions:
             return FindingEnd(state)
     return None
 
 
-def _find_proved_end(evidence: ScanEvidence, finding: TrackedFinding) -> FindingEnd | None:
-    end = evidence.inputs.proved_ends.get(finding.key)
-    if evidence.document.destroyed:
+def _find_proved_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
+    end = scan.inputs.proved_ends.get(finding.key)
+    if scan.document.destroyed:
         # A finding without a path is about a deleted resource, so it leaves no live value behind.
         end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
     if end is None or end == _MATCHES_AGAIN:
         return end
 
     # A running deploy saves incomplete states and may still roll back, so all other ends wait for it.
-    if evidence.document.during_deployment or _may_other_stack_be_changing(evidence, finding):
+    if scan.document.during_deploy or _may_other_stack_be_changing(scan, finding):
         return None
     has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
     if has_left_stack and end.remains_live and not end.note:
-        return _warn_if_retained(evidence, finding, end)
+        return _warn_if_retained(scan, finding, end)
     return end
 
 
-def _warn_if_retained(evidence: ScanEvidence, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
+def _warn_if_retained(scan: IndexedScan, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
     """Return the end of a finding whose resource left the stack, with a warning unless it was deleted.
 
     A deploy can retain the resource that it removes or replaces, or fail to delete it. Another stack can
     take it over, as in a stack refactor. The finding does not follow it there.
     """
-    if evidence.is_resource_deleted(finding):
+    if scan.is_resource_deleted(finding):
         return FindingEnd(end.state)
-    if stack := _find_new_stack(evidence, finding):
+    if stack := _find_new_stack(scan, finding):
         note = f"the resource left the stack for {stack}; the finding cannot follow it, so check it there"
         return FindingEnd(FindingState.REMOVED, note, remains_live=True)
     return end._replace(note=f"{END_REASONS[end.state]}; {_MAY_EXIST}")
 
 
-def _find_new_stack(evidence: ScanEvidence, finding: TrackedFinding) -> str:
+def _find_new_stack(scan: IndexedScan, finding: TrackedFinding) -> str:
     """Return the name of another stack that has a resource with the same type and physical id, or ""."""
     expectation = finding.evidence.expectation
     if expectation is None:
         return ""
     path = parse_path(finding.path)
-    for other in evidence.inputs.other_stacks.find_by_type(finding.type):
+    for other in scan.inputs.other_stacks.find_by_type(finding.type):
         if expectation.resource == (hash_lasting_child(other, path) or hash_value(other.physical_id)):
             return other.stack.name
     return ""
 
 
-def _may_other_stack_be_changing(evidence: ScanEvidence, finding: TrackedFinding) -> bool:
+def _may_other_stack_be_changing(scan: IndexedScan, finding: TrackedFinding) -> bool:
     """Return whether a deploy of another stack may be changing the finding's property.
 
     For example, that stack attaches a policy to this stack's role.
     """
-    record = evidence.inputs.records.get(finding.logical_id)
-    stacks = evidence.inputs.other_stacks
+    record = scan.inputs.records.get(finding.logical_id)
+    stacks = scan.inputs.other_stacks
     path = parse_path(finding.path)
     if not record or not path:
         return False
@@ -120,47 +120,45 @@ def _may_other_stack_be_changing(evidence: ScanEvidence, finding: TrackedFinding
     return any(stacks.check_changing(owner.stack).is_unknown for owner in owners)
 
 
-def is_still_closed(evidence: ScanEvidence, finding: TrackedFinding) -> bool:
+def is_still_closed(scan: IndexedScan, finding: TrackedFinding) -> bool:
     """Return whether this scan confirms that a closed finding is absent, or is still ignored.
 
     Absence confirms nothing if a rule hides the value, or if the snapshot that showed it was lost.
     """
-    lacks_snapshot = finding.evidence.from_snapshot and evidence.document.snapshot_reset
-    is_ignored = SuppressionKind.RULE in _find_suppressions(evidence, finding)
+    lacks_snapshot = finding.evidence.from_snapshot and scan.document.snapshot_reset
+    is_ignored = SuppressionKind.RULE in _find_suppressions(scan, finding)
     if finding.state is FindingState.IGNORED:
         return is_ignored
-    if _find_ignored_overwriter(evidence, finding):
+    if _find_ignored_overwriter(scan, finding):
         return True
-    is_absent = finding.key in evidence.inputs.proved_ends or evidence.is_absent(finding)
+    is_absent = finding.key in scan.inputs.proved_ends or scan.is_absent(finding)
     return is_absent and not lacks_snapshot and not is_ignored
 
 
-def get_suppression(
-    evidence: ScanEvidence, finding: TrackedFinding, state: FindingState
-) -> Suppression | None:
+def get_suppression(scan: IndexedScan, finding: TrackedFinding, state: FindingState) -> Suppression | None:
     """Return the redacted rule or acceptance that closed a finding with this state, if any."""
     kind = _SUPPRESSIONS.get(state)
     if not kind:
         return None
-    return _find_suppressions(evidence, finding).get(kind)
+    return _find_suppressions(scan, finding).get(kind)
 
 
-def find_managing_tool_change(evidence: ScanEvidence, finding: TrackedFinding) -> Finding | None:
+def find_managing_tool_change(scan: IndexedScan, finding: TrackedFinding) -> Finding | None:
     """Return what the scan reports at a finding's path as routine for the tool that manages the stack."""
-    for other in evidence.find_reported(finding):
+    for other in scan.find_reported(finding):
         if other.suppression and other.suppression.managed_by:
             return other
     return None
 
 
-def _find_suppressions(evidence: ScanEvidence, finding: TrackedFinding) -> dict[SuppressionKind, Suppression]:
-    found = (other.suppression for other in evidence.find_reported(finding))
+def _find_suppressions(scan: IndexedScan, finding: TrackedFinding) -> dict[SuppressionKind, Suppression]:
+    found = (other.suppression for other in scan.find_reported(finding))
     return {item.kind: item for item in found if item and not item.managed_by}
 
 
-def _find_ignored_overwriter(evidence: ScanEvidence, finding: TrackedFinding) -> str:
+def _find_ignored_overwriter(scan: IndexedScan, finding: TrackedFinding) -> str:
     """Return the role whose ignored value has replaced the finding's value, or ""."""
-    for other in evidence.find_reported(finding):
+    for other in scan.find_reported(finding):
         if not (other.suppression and other.suppression.author):
             continue
         if identify_value(other) != finding.live_hash or _is_unconfirmed_replacement(finding):

@@ -87,7 +87,7 @@ def follow_gaps(
         return found
     if not has_new_gap:
         return replace(found, live_hash=confirmed.live_hash)
-    if document.during_deployment:
+    if document.during_deploy:
         # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
         value = replace(found.value, gaps=previous.value.gaps, shared_gaps=previous.value.shared_gaps)
         return replace(found, live_hash=hash_shown_value(found.value.gaps), value=value)

@@ -4,16 +4,11 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.findings.model.finding import (
-    FindingEnd,
-    FindingState,
-    Revisions,
-    TrackedFinding,
-)
+from driftwarden.findings.model.finding import FindingEnd, FindingState, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.closing import close_finding, review_summary
 from driftwarden.findings.tracking.conversion import convert_finding, start_revisions
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.findings.tracking.revisions import add_end
 from driftwarden.findings.tracking.transitions import (
     change_timeline,
@@ -23,18 +18,18 @@ from driftwarden.findings.tracking.transitions import (
 )
 
 
-def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
+def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFinding]:
     """List the accepted and ignored findings, most severe first. One that was not checked stays listed."""
-    document = evidence.document
+    document = scan.document
     suppressed_before = {finding.key: finding for finding in before.suppressed}
     open_or_suppressed = {finding.key: finding for finding in before.open_findings} | suppressed_before
 
     findings = {}
     for key, finding in suppressed_before.items():
         # Only a scan after the deploy can tell whether the deploy undid a role's value.
-        awaits_deploy = document.during_deployment and _get_role(finding)
-        was_compared = evidence.was_path_compared(finding.logical_id, parse_path(finding.path))
-        if awaits_deploy or not (was_compared or _is_undone(finding, evidence)):
+        awaits_deploy = document.during_deploy and _get_role(finding)
+        was_compared = scan.was_path_compared(finding.logical_id, parse_path(finding.path))
+        if awaits_deploy or not (was_compared or _is_undone(finding, scan)):
             findings[key] = finding
 
     for reported in document.findings:
@@ -52,23 +47,23 @@ def list_suppressed(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
                 # It was suppressed before, so its state has not changed in this scan.
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding
-        elif old and stays_ignored(old, convert_finding(reported, document, old), evidence):
+        elif old and stays_ignored(old, convert_finding(reported, document, old), scan):
             # The rules could not be loaded, so the last valid ones still decide.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)
 
 
 def add_hidden_undos(
-    findings: list[TrackedFinding], before: FindingHistory, evidence: ScanEvidence
+    findings: list[TrackedFinding], before: FindingHistory, scan: IndexedScan
 ) -> list[TrackedFinding]:
     """Return a scan's findings with an end for each value that a `by` rule hid, and that someone undid.
 
     For example, an intruder replaces a pipeline's code with the template's old code.
     """
-    document = evidence.document
+    document = scan.document
     by_key = {finding.key: finding for finding in findings}
     for hidden in before.suppressed:
-        if not _is_undone(hidden, evidence):
+        if not _is_undone(hidden, scan):
             continue
         revisions = start_revisions(hidden.key, document)
         stored = by_key.get(hidden.key)
@@ -76,7 +71,7 @@ def add_hidden_undos(
             revisions = stored.revisions
         undone = replace(hidden, revisions=revisions, suppression=None)
         closed = close_finding(add_end(undone), FindingState.RESOLVED, document.finished_at)
-        by_key[hidden.key] = review_summary(closed, before, evidence)
+        by_key[hidden.key] = review_summary(closed, before, scan)
     return list(by_key.values())
 
 
@@ -87,11 +82,11 @@ def _get_role(finding: TrackedFinding) -> str:
     return finding.suppression.author
 
 
-def _is_undone(hidden: TrackedFinding, evidence: ScanEvidence) -> bool:
+def _is_undone(hidden: TrackedFinding, scan: IndexedScan) -> bool:
     """Return whether the scan proves that a role's hidden value is gone, and no deploy explains that."""
-    if not _get_role(hidden) or evidence.document.during_deployment or any(evidence.find_reported(hidden)):
+    if not _get_role(hidden) or scan.document.during_deploy or any(scan.find_reported(hidden)):
         return False
-    return evidence.inputs.proved_ends.get(hidden.key) == FindingEnd(FindingState.RESOLVED)
+    return scan.inputs.proved_ends.get(hidden.key) == FindingEnd(FindingState.RESOLVED)
 
 
 def _suppress(finding: TrackedFinding, suppression: Suppression, before: FindingHistory) -> TrackedFinding:

@@ -9,32 +9,23 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.formatting.timestamps import has_elapsed
-from driftwarden.findings.model.finding import (
-    COVERAGE_GAP_ID,
-    FindingState,
-    TrackedFinding,
-)
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Attribution
 from driftwarden.findings.tracking.closing import review_summary, update_unreported
 from driftwarden.findings.tracking.conversion import extract_findings
-from driftwarden.findings.tracking.evidence import ScanEvidence
 from driftwarden.findings.tracking.gaps import follow_gaps
 from driftwarden.findings.tracking.grants import compare_grants
-from driftwarden.findings.tracking.revisions import (
-    MAX_HOLD,
-    confirm_end,
-    confirm_value,
-    track_rating,
-)
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
+from driftwarden.findings.tracking.revisions import MAX_HOLD, confirm_end, confirm_value, track_rating
 from driftwarden.reports.document import ScanReport
 
 
-def update_findings(before: FindingHistory, evidence: ScanEvidence) -> list[TrackedFinding]:
+def update_findings(before: FindingHistory, scan: IndexedScan) -> list[TrackedFinding]:
     """Return the findings that a scan reports, and then the history's others, each with its revisions."""
-    document = evidence.document
+    document = scan.document
     previous = {finding.key: finding for finding in before.findings}
-    reported = _update_reported(before, previous, evidence)
+    reported = _update_reported(before, previous, scan)
     findings = [confirm_value(finding, document) for finding in reported.values()]
 
     for key, stored in previous.items():
@@ -42,18 +33,18 @@ def update_findings(before: FindingHistory, evidence: ScanEvidence) -> list[Trac
             continue
         finding = stored
         if document.covers(finding.logical_id):
-            finding = update_unreported(finding, evidence)
+            finding = update_unreported(finding, scan)
         if not finding.is_open:
-            finding = confirm_end(review_summary(finding, before, evidence), evidence)
+            finding = confirm_end(review_summary(finding, before, scan), scan)
         findings.append(finding)
     return findings
 
 
 def _update_reported(
-    before: FindingHistory, previous: Mapping[str, TrackedFinding], evidence: ScanEvidence
+    before: FindingHistory, previous: Mapping[str, TrackedFinding], scan: IndexedScan
 ) -> dict[str, TrackedFinding]:
     """Return the findings that the scan reports as open, by key."""
-    document = evidence.document
+    document = scan.document
     is_first_scan = not before.state_uri and not document.is_partial
 
     reported = {}
@@ -70,12 +61,12 @@ def _update_reported(
         new = reported.get(old.key)
         if new is None or new.state is not FindingState.NEW or new.live_hash != old.live_hash:
             continue
-        if stays_ignored(old, new, evidence):
+        if stays_ignored(old, new, scan):
             del reported[old.key]
         else:
             reported[old.key] = _reopen_suppressed(old, new)
 
-    return {key: _limit_deferral(finding, evidence) for key, finding in reported.items()}
+    return {key: _limit_deferral(finding, scan) for key, finding in reported.items()}
 
 
 def _iter_reported(
@@ -126,7 +117,7 @@ def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFi
 
 
 def keep_evidence(finding: TrackedFinding, previous: TrackedFinding) -> TrackedFinding:
-    """Keep the earlier evidence if this scan ran during a deployment, because it can see any step of that."""
+    """Keep the earlier evidence if this scan ran during a deploy, because it can see any step of that."""
     if finding.evidence.is_provisional:
         return replace(finding, evidence=previous.evidence)
     return finding
@@ -142,20 +133,20 @@ def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFindi
     )
 
 
-def _limit_deferral(finding: TrackedFinding, evidence: ScanEvidence) -> TrackedFinding:
-    """Stop waiting for another stack's deployment if the next scan may come after `MAX_HOLD`."""
+def _limit_deferral(finding: TrackedFinding, scan: IndexedScan) -> TrackedFinding:
+    """Stop waiting for another stack's deploy if the next scan may come after `MAX_HOLD`."""
     if not finding.assessment.awaits_deployment:
         return finding
-    max_wait = MAX_HOLD - evidence.inputs.next_scan_within
-    if not has_elapsed(finding.timeline.first_seen, evidence.document.finished_at, max_wait):
+    max_wait = MAX_HOLD - scan.inputs.next_scan_within
+    if not has_elapsed(finding.timeline.first_seen, scan.document.finished_at, max_wait):
         return finding
     return replace(finding, assessment=replace(finding.assessment, awaits_deployment=False))
 
 
-def stays_ignored(old: TrackedFinding, new: TrackedFinding, evidence: ScanEvidence) -> bool:
+def stays_ignored(old: TrackedFinding, new: TrackedFinding, scan: IndexedScan) -> bool:
     """Return whether the rules are unknown, and the last valid ones ignored this value at this severity."""
     is_same = (old.state, old.live_hash, old.level) == (FindingState.IGNORED, new.live_hash, new.level)
-    return evidence.inputs.lacks_rules and is_same
+    return scan.inputs.lacks_rules and is_same
 
 
 def change_timeline(finding: TrackedFinding, **fields: Any) -> TrackedFinding:

@@ -20,9 +20,9 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, is_denied
 from driftwarden.aws.errors import is_server_error
 from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import DriftwardenError, StateBucketNotFound, StateError
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.installation import advise_change
 from driftwarden.core.model import REGION_PATTERN
 from driftwarden.core.stack_query import is_pattern
 from driftwarden.core.stacks import SourceKind, StackRef

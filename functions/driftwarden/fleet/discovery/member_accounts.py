@@ -10,12 +10,9 @@ from typing import Final
 from driftwarden.aws.error_codes import is_denied
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
-from driftwarden.fleet.discovery.inventory import (
-    DiscoveryFailure,
-    MemberAccounts,
-)
+from driftwarden.fleet.discovery.inventory import DiscoveryFailure, MemberAccounts
 
-_ROLE_DEPLOYMENT_TIME: Final = timedelta(minutes=30)
+_ROLE_DEPLOY_TIME: Final = timedelta(minutes=30)
 """Time that the stack set gets to create the reader role in a new account, before a failure is alerted."""
 
 
@@ -39,5 +36,5 @@ def refresh_accounts(
             )
     added = set(chain(*roles.values())) - set(chain(*previous.roles.values()))
     added_at = previous.added_at | dict.fromkeys(sorted(added), format_timestamp(now))
-    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOYMENT_TIME}
+    recent = {role: at for role, at in added_at.items() if now - parse_timestamp(at) < _ROLE_DEPLOY_TIME}
     return MemberAccounts(roles=roles, added_at=recent, failures=failures)

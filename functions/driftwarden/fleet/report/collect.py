@@ -19,7 +19,7 @@ from driftwarden.core.stacks import StackId
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.findings.tracking.evidence import ScanEvidence
+from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.fleet.report.rows import build_row, build_short_row, build_unscanned_row, mark_not_scanned
 from driftwarden.reports.storage.keys import FLEETS, HISTORIES, LATEST, parse_stack_key
@@ -157,7 +157,7 @@ class StoredResults:
 
         report = load_latest_report(self._reports, stack)
         if report and is_before(history.updated_at, report.finished_at):
-            return apply_scan(history, ScanEvidence(report))
+            return apply_scan(history, IndexedScan(report))
         return history
 
 

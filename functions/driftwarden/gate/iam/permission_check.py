@@ -13,7 +13,7 @@ from typing import Final
 
 from driftwarden.aws.denials import explain_denied_write, find_denied_action, find_denied_resource
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.installation import advise_additions
+from driftwarden.core.deployment_settings import advise_additions
 from driftwarden.gate.iam.admin_roles import find_admin_role
 from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.pass_role import list_service_principals

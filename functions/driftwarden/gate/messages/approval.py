@@ -9,12 +9,7 @@ from typing import Any
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.gate.documents import (
-    SCHEMA_VERSION,
-    ApprovalRequest,
-    PlanDocument,
-    shorten_id,
-)
+from driftwarden.gate.documents import SCHEMA_VERSION, ApprovalRequest, PlanDocument, shorten_id
 from driftwarden.gate.messages.approval_text import group_writes, render_approval_text
 from driftwarden.gate.messages.console_links import build_execution_url, build_state_machine_url
 from driftwarden.gate.messages.fields import (
@@ -32,14 +27,14 @@ from driftwarden.gate.messages.notification import NotificationLinks, build_stac
 from driftwarden.gate.messages.size import build_largest_fitting, fits_in_message
 from driftwarden.gate.scope import describe_scope
 from driftwarden.notifications.alert.message import Alert
-from driftwarden.reports.description import FindingDetails
+from driftwarden.reports.description import FindingView
 
 
 def build_approval_notification(
     approval: ApprovalRequest,
     plan: PlanDocument,
     links: NotificationLinks,
-    open_findings: Mapping[str, FindingDetails],
+    open_findings: Mapping[str, FindingView],
     *,
     is_reminder: bool = False,
 ) -> Alert:

@@ -23,13 +23,7 @@ from driftwarden.remediation.model.plan import (
 )
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.text.edits import LEAVES, UNDOES, describe_effects, describe_item, format_heading
-from driftwarden.reports.description import (
-    Entry,
-    FindingDetails,
-    ResourceName,
-    describe_edits,
-    describe_reason,
-)
+from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_edits, describe_reason
 from driftwarden.reports.field_lines import format_lines
 from driftwarden.reports.stored_dataclasses import dump_dataclass
 
@@ -92,19 +86,17 @@ def build_plan_entries(
     return {"warnings": warnings, "resources": resources, "removals": removals, "refused": refused}
 
 
-def describe_editors(open_findings: Mapping[str, FindingDetails]) -> dict[str, str]:
+def describe_editors(open_findings: Mapping[str, FindingView]) -> dict[str, str]:
     """Return who made each edit and when, by finding id."""
     return {finding_id: Entry([finding]).author for finding_id, finding in open_findings.items()}
 
 
-def build_edit_entries(
-    plan: PlanContent, open_findings: Mapping[str, FindingDetails]
-) -> list[dict[str, Any]]:
+def build_edit_entries(plan: PlanContent, open_findings: Mapping[str, FindingView]) -> list[dict[str, Any]]:
     """Build `edits`, which describes the result of `list_plan_edits`."""
     return [_build_edit_entry(edit) for edit in list_plan_edits(plan, open_findings)]
 
 
-def list_plan_edits(plan: PlanContent, open_findings: Mapping[str, FindingDetails]) -> list[Entry]:
+def list_plan_edits(plan: PlanContent, open_findings: Mapping[str, FindingView]) -> list[Entry]:
     """Return the edits that a plan undoes, most severe first.
 
     Args:
@@ -144,7 +136,7 @@ def _build_edit_entry(edit: Entry) -> dict[str, Any]:
     }
 
 
-def _build_item(item: PlanItem, finding: FindingDetails, editors: Mapping[str, str]) -> dict[str, Any]:
+def _build_item(item: PlanItem, finding: FindingView, editors: Mapping[str, str]) -> dict[str, Any]:
     fields = {"id": finding.id}
     if item.severity:
         fields["severity"] = item.severity.value

@@ -1,4 +1,4 @@
-"""What a deployment does to one resource."""
+"""What a deploy does to one resource."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Action(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResourceChange:
-    """The effect of a deployment on one resource. Contains secrets.
+    """The effect of a deploy on one resource. Contains secrets.
 
     Attributes:
         record: The resource as the new template declares it. None if it leaves the stack.

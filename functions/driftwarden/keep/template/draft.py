@@ -23,7 +23,7 @@ from driftwarden.state.template.resolver import TemplateResolver
 
 
 class TemplateDraft:
-    """A template's text and the parameters that the deployment must change. Contains secrets.
+    """A template's text and the parameters that the deploy must change. Contains secrets.
 
     Attributes:
         source: The template as it is written.

@@ -1,4 +1,4 @@
-"""Placeholder texts (tokens) for the values that are known only after a deployment.
+"""Placeholder texts (tokens) for the values that are known only after a deploy.
 
 The ARN of a replaced queue certainly changes, so it is `NEW_VALUE`. If the queue only may be replaced, its
 ARN is a token from `mark_undetermined`.
@@ -19,7 +19,7 @@ _NEXT_VALUE: Final = "the next value of "
 
 
 def mark_undetermined(reasons: UnknownReasons, subject: str, reason: object) -> str:
-    """Return the token for a value that a deployment may or may not change."""
+    """Return the token for a value that a deploy may or may not change."""
     return reasons.add(_NEXT_VALUE + subject, ValueUnavailable(str(reason).rstrip(".")))
 
 

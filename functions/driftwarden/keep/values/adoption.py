@@ -40,7 +40,7 @@ class AdoptionChecker:
 
     Args:
         scanner: The stack's scanner.
-        changes: What the deployment does to each resource.
+        changes: What the deploy does to each resource.
         find_asset: Returns the local source of an S3 key, or None.
     """
 

@@ -262,7 +262,7 @@ def _describe_scan(outline: Outline, limit: int) -> AlertScan | None:
         levels={level: count for level, count in report.levels.items() if count},
         suppressed=Counter(finding.level for finding in outline.single_stack_scan.history.suppressed),
         scanned_resources=report.scanned_resources[:limit],
-        during_deployment=report.during_deployment,
+        during_deploy=report.during_deploy,
         warnings=report.warnings[:limit],
         error=error,
     )

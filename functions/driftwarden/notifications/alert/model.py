@@ -258,7 +258,7 @@ class AlertScan(JsonModel):
     levels: dict[SeverityLevel, int] = Field(description="The numbers of its open findings.")
     suppressed: dict[SeverityLevel, int] = Field(description="The numbers of accepted and ignored findings.")
     scanned_resources: list[_Name] = Field(default=[], description="The scope of a partial scan.")
-    during_deployment: _Text = ""
+    during_deploy: Annotated[_Text, Field(alias="duringDeployment")] = ""
     warnings: list[_Text] = Field(default=[])
     error: AlertError | None = None
 

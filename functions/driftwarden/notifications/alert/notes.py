@@ -98,6 +98,6 @@ def _describe_conditions(scan: StackScan, kind: AlertKind) -> str:
         sentences.append("The stack was destroyed. Retained resources may still have drift.")
     if scan.report.is_partial and kind == "resolved":
         sentences.append("The rest of the stack was not scanned.")
-    if scan.report.during_deployment:
+    if scan.report.during_deploy:
         sentences.append("A deploy was running.")
     return " ".join(sentences)

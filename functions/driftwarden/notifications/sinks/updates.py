@@ -44,7 +44,7 @@ def iter_pending_updates(
 ) -> Iterator[FindingUpdate]:
     """Yield a sink's pending updates: open findings by severity, then closed ones.
 
-    A finding that a running deployment may explain is skipped. A new `refresh_period` makes every open
+    A finding that a running deploy may explain is skipped. A new `refresh_period` makes every open
     finding pending again, for sinks that expire findings.
     """
     history = close_if_destroyed(stored.content)

@@ -1,4 +1,4 @@
-"""Order reverts as a deployment does: dependencies first."""
+"""Order reverts as a deploy does: dependencies first."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from typing import Final
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.model import PropertyPath
 from driftwarden.remediation.apply.child_removal import select_removals
-from driftwarden.remediation.apply.evidence import explain_replanning
+from driftwarden.remediation.apply.live_checks import explain_replanning
 from driftwarden.remediation.model.changes import find_plan_change
 from driftwarden.remediation.model.jobs import RevertJob
 from driftwarden.remediation.model.plan import RefusalKind

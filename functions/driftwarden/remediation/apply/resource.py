@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome
 from driftwarden.remediation.apply.child_removal import ChildRemover, RemovalClientFactory
-from driftwarden.remediation.apply.evidence import check_reverted
+from driftwarden.remediation.apply.live_checks import check_reverted
 from driftwarden.remediation.apply.notes import (
     add_blocked,
     add_follow_ups,

@@ -45,7 +45,7 @@ class RevertWorker:
     get_removal_clients: RemovalClientFactory
     lock: StackLock | None
     check_stack: Callable[[], None]
-    """Raises StateError if a deployment that the lock does not exclude has started."""
+    """Raises StateError if a deploy that the lock does not exclude has started."""
     confirm_no_deploy: Callable[[], None]
     """Raises unless it is certain that no deploy ran since the state was loaded."""
     timeouts: RevertTimeouts

@@ -35,7 +35,7 @@ from driftwarden.remediation.text.names import (
     format_resource,
     format_stack,
 )
-from driftwarden.reports.description import Entry, FindingDetails, ResourceName, describe_edits
+from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_edits
 from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.text import format_finding_values, format_values
 
@@ -122,7 +122,7 @@ def _render_removal(
 
 
 def _group_by_edit(
-    items: Iterable[_T], describe: Callable[[_T], FindingDetails]
+    items: Iterable[_T], describe: Callable[[_T], FindingView]
 ) -> Iterator[tuple[Entry, list[_T]]]:
     # Masked paths can be equal, so the position identifies an item.
     by_id = {str(position): item for position, item in enumerate(items)}
@@ -150,7 +150,7 @@ def _render_edits(
 
 
 def _render_accepted(findings: Iterable[Finding]) -> Iterator[StyledLine]:
-    for edit, members in _group_by_edit(findings, FindingDetails.from_finding):
+    for edit, members in _group_by_edit(findings, FindingView.from_finding):
         yield StyledLine(f"    {format_heading(edit)}")
         for finding in members:
             yield from format_finding_values(finding)

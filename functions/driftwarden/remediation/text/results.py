@@ -127,7 +127,7 @@ def render_no_drift(report: StackReport, verb: str) -> Iterator[StyledLine]:
         return
 
     uncompared = list(render_not_compared(report))
-    is_being_deployed = report.is_unsettled and report.during_deployment
+    is_being_deployed = report.is_unsettled and report.during_deploy
     if not (uncompared or is_being_deployed):
         has_ignored = any(
             f.suppression and f.suppression.kind is not SuppressionKind.ACCEPTANCE for f in report.findings

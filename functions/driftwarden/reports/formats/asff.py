@@ -11,7 +11,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.reports.description import Entry, FindingDetails
+from driftwarden.reports.description import Entry, FindingView
 from driftwarden.reports.display import format_description, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands
@@ -92,7 +92,7 @@ def _build_product_fields(scan: ScanReport, finding: Finding) -> dict[str, str]:
         "driftwarden/rule": finding.severity.rule,
         "driftwarden/controls": " ".join(finding.severity.controls) or "none",
     }
-    details = FindingDetails.from_finding(finding)
+    details = FindingView.from_finding(finding)
     if details.who or details.earlier_writers:
         fields["driftwarden/changedBy"] = shorten(Entry([details]).author, _MAX_NAME_LENGTH)
     return fields

@@ -15,7 +15,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.model import Outcome
-from driftwarden.reports.description import Entry, FindingDetails, ResourceName, describe_edits
+from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_edits
 from driftwarden.reports.display import (
     count_levels,
     format_gap,
@@ -32,7 +32,7 @@ from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
 from driftwarden.reports.stack_commands import StackCommands
 
 
-class FindingUpdates(NamedTuple):
+class HistoryAdditions(NamedTuple):
     """What a stack's history adds to its report.
 
     Attributes:
@@ -40,15 +40,15 @@ class FindingUpdates(NamedTuple):
         ended: The scan's findings that have ended since.
     """
 
-    others: Sequence[FindingDetails] = ()
-    ended: Sequence[FindingDetails] = ()
+    others: Sequence[FindingView] = ()
+    ended: Sequence[FindingView] = ()
 
 
-_NO_UPDATES: Final = FindingUpdates()
+_NO_ADDITIONS: Final = HistoryAdditions()
 
 
 def render(
-    scans: Sequence[ScanReport], *, index_url: str = "", updates: FindingUpdates = _NO_UPDATES
+    scans: Sequence[ScanReport], *, index_url: str = "", updates: HistoryAdditions = _NO_ADDITIONS
 ) -> bytes:
     """Render all stacks as one HTML page.
 
@@ -87,11 +87,11 @@ def _format_title(scans: Sequence[ScanReport]) -> str:
     return f"{len(scans)} stacks"
 
 
-def _build_stack_context(scan: ScanReport, updates: FindingUpdates) -> dict[str, Any]:
+def _build_stack_context(scan: ScanReport, updates: HistoryAdditions) -> dict[str, Any]:
     resources = {resource.logical_id: resource for resource in scan.resources}
     shown, summaries = summarize_children(sort_findings(scan.findings))
     details = [
-        FindingDetails.from_finding(finding, resources.get(finding.logical_id))
+        FindingView.from_finding(finding, resources.get(finding.logical_id))
         for finding in (*shown, *sort_suppressed(scan.findings))
     ]
     details += updates.others

@@ -15,7 +15,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Outcome
-from driftwarden.reports.description import FindingDetails, describe_edits
+from driftwarden.reports.description import FindingView, describe_edits
 from driftwarden.reports.display import (
     IDENTIFIER_LABELS,
     format_gap,
@@ -90,5 +90,5 @@ def _add_case(suite: ET.Element, resource: ResourceResult, findings: Sequence[Fi
 
 def _format_lines(resource: ResourceResult, findings: Sequence[Finding]) -> Iterator[str]:
     yield from (f"{IDENTIFIER_LABELS[name]}: {value}" for name, value in get_identifiers(resource).items())
-    for entry in describe_edits(map(FindingDetails.from_finding, findings)):
+    for entry in describe_edits(map(FindingView.from_finding, findings)):
         yield from (line.text for line in format_entry(entry, verbose=True))

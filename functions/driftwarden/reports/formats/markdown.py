@@ -11,7 +11,7 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Outcome
-from driftwarden.reports.description import Entry, FindingDetails, describe_edits, list_changes
+from driftwarden.reports.description import Entry, FindingView, describe_edits, list_changes
 from driftwarden.reports.display import (
     format_suppressed,
     list_unsupported,
@@ -68,9 +68,7 @@ def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
 def _list_entries(scan: ScanReport) -> list[Entry]:
     resources = {resource.logical_id: resource for resource in scan.resources}
     findings = sort_findings(scan.findings)
-    return describe_edits(
-        FindingDetails.from_finding(item, resources.get(item.logical_id)) for item in findings
-    )
+    return describe_edits(FindingView.from_finding(item, resources.get(item.logical_id)) for item in findings)
 
 
 def _build_rows(scan: ScanReport, entry: Entry) -> Iterator[Sequence[str]]:

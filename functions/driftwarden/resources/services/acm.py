@@ -2,9 +2,9 @@
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
-from driftwarden.resources.spec.evidence import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

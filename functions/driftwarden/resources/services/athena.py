@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

@@ -6,8 +6,8 @@ from fnmatch import fnmatchcase
 from typing import Any
 
 from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty

@@ -1,8 +1,8 @@
 """AWS Batch."""
 
 from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import scaled_between
 from driftwarden.resources.spec.types import ResourceType

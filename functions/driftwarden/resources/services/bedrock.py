@@ -1,7 +1,7 @@
 """Amazon Bedrock."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

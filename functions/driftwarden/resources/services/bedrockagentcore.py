@@ -8,8 +8,8 @@ from typing import Any, Final
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_map
-from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call

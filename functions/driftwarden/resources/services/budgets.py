@@ -1,9 +1,9 @@
 """AWS Budgets."""
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.citations import NOT_IN_RESPONSE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
-from driftwarden.resources.spec.evidence import NOT_IN_RESPONSE
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 

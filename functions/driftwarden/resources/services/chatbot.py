@@ -1,6 +1,6 @@
 """Amazon Q Developer in chat applications, formerly AWS Chatbot."""
 
-from driftwarden.resources.spec.evidence import RECORDED
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

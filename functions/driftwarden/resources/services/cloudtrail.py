@@ -8,10 +8,10 @@ from typing import Any
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects

@@ -7,16 +7,16 @@ from typing import Any, Final
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, mutually_exclusive
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     CDKD_READER,
     ERROR_MESSAGE,
     LIVE_REVERT,
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import tag_list
+from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, mutually_exclusive
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate

@@ -1,6 +1,6 @@
 """AWS CodeArtifact."""
 
-from driftwarden.resources.spec.evidence import RECORDED
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

@@ -11,6 +11,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ChildCollection, ParentType
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -20,12 +21,6 @@ from driftwarden.resources.spec.converters import (
     to_request_value,
 )
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import (
-    RECORDED,
-    TEMPLATE_REFERENCE,
-    TERRAFORM,
-    UNDOCUMENTED,
-)
 from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate

@@ -2,9 +2,9 @@
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import capitalize_keys, map_items, tag_list
-from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

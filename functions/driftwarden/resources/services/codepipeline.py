@@ -1,6 +1,6 @@
 """AWS CodePipeline."""
 
-from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -6,8 +6,8 @@ import json
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.spec.citations import LIVE_REVERT, TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import LIVE_REVERT, TERRAFORM
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -16,7 +16,7 @@ from driftwarden.resources.spec.update_handler import Model, UpdateHandler, find
 
 
 def _quote_parameters(model: Model, _: Properties) -> None:
-    """PutConfigRule rejects numbers and booleans, which a deployment converts to strings."""
+    """PutConfigRule rejects numbers and booleans, which a deploy converts to strings."""
     for parameters in find_objects(model, "InputParameters"):
         scalars = {name: value for name, value in parameters.items() if isinstance(value, int | float)}
         parameters.update({name: json.dumps(value) for name, value in scalars.items()})

@@ -1,7 +1,7 @@
 """Amazon Connect."""
 
+from driftwarden.resources.spec.citations import TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

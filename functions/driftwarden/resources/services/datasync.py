@@ -1,6 +1,6 @@
 """AWS DataSync."""
 
-from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT
+from driftwarden.resources.spec.citations import SCHEMA_DEFAULT
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

@@ -1,7 +1,7 @@
 """Amazon DynamoDB Accelerator."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.evidence import NOT_IN_RESPONSE, RECORDED
+from driftwarden.resources.spec.citations import NOT_IN_RESPONSE, RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

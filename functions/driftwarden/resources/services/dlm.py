@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import drop_empty_result, tag_list
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import read_only_if
 from driftwarden.resources.spec.reads import Call

@@ -1,8 +1,8 @@
 """AWS Database Migration Service."""
 
+from driftwarden.resources.spec.citations import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.evidence import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

@@ -21,8 +21,8 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import pick
-from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty, scaled_between

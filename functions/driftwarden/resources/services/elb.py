@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, ResourceState
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.types import ResourceType

@@ -1,7 +1,7 @@
 """Amazon EMR Serverless."""
 
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

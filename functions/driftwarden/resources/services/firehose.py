@@ -7,9 +7,9 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_list
-from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

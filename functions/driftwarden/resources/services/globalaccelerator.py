@@ -1,6 +1,6 @@
 """AWS Global Accelerator."""
 
-from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT
+from driftwarden.resources.spec.citations import SCHEMA_DEFAULT
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 

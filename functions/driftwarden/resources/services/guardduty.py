@@ -15,9 +15,9 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.citations import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
-from driftwarden.resources.spec.evidence import LIVE_REVERT, UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path

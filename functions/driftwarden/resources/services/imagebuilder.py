@@ -1,6 +1,6 @@
 """EC2 Image Builder."""
 
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, LIVE_REVERT
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT
 from driftwarden.resources.spec.prop import TERRAFORM_SET
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

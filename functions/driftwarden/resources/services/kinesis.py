@@ -8,10 +8,10 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.attached_policies import build_optional_policy, build_policy_collection
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import tag_list, tag_map, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

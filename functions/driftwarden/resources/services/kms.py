@@ -20,9 +20,9 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate

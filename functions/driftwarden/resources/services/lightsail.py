@@ -1,8 +1,8 @@
 """Amazon Lightsail."""
 
 from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.citations import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import DOMAIN_NAMES, RECORDED
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -18,9 +18,9 @@ from driftwarden.resources.spec.children import (
     Removal,
     list_call,
 )
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.converters import json_document, non_empty, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call

@@ -1,8 +1,8 @@
 """Amazon MemoryDB."""
 
 from driftwarden.resources.services.elasticache.user import normalize_access_string
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.controllers import accept_if
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, UNDOCUMENTED
 from driftwarden.resources.spec.pending import PendingValues, build_list_change
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

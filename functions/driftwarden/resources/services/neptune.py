@@ -11,8 +11,8 @@ from driftwarden.resources.services.rds.docdb_neptune import (
 from driftwarden.resources.services.rds.modify import PARAMETER_GROUP_WARNING, UNSET_REFUSAL
 from driftwarden.resources.services.rds.parameter_groups import build_default_reader
 from driftwarden.resources.services.rds.reboots import REBOOT
+from driftwarden.resources.spec.citations import SCHEMA_DEFAULT
 from driftwarden.resources.spec.converters import drop_empty_result, pick
-from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType

@@ -1,6 +1,6 @@
 """Amazon Neptune Analytics."""
 
-from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

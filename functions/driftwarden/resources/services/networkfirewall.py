@@ -2,8 +2,8 @@
 
 from typing import Final
 
+from driftwarden.resources.spec.citations import TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 

@@ -6,8 +6,8 @@ from typing import Any
 
 from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.core.property_paths import iter_fields
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.converters import json_document
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -1,7 +1,7 @@
 """Amazon EventBridge Pipes."""
 
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.supplement import build_object_reader

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group

@@ -1,9 +1,9 @@
 """Amazon Redshift Serverless."""
 
 from driftwarden.core.model import UNKNOWN
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DEFAULT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import accept_new_options
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DEFAULT
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

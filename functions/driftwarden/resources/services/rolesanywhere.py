@@ -1,7 +1,7 @@
 """IAM Roles Anywhere."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.evidence import LIVE_REVERT
+from driftwarden.resources.spec.citations import LIVE_REVERT
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -1,8 +1,8 @@
 """Amazon SageMaker AI."""
 
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -6,13 +6,11 @@ from datetime import UTC, datetime
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, convert_fields, iso_time, rename_fields
 from driftwarden.resources.spec.dependencies import Dependency, only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
+from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

@@ -10,12 +10,10 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import Child, DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import RECORDED, TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.evidence import RECORDED, TERRAFORM
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
+from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call

@@ -1,7 +1,7 @@
 """AWS Security Hub."""
 
 from driftwarden.core.model import UNKNOWN
-from driftwarden.resources.spec.evidence import RECORDED
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 

@@ -1,6 +1,6 @@
 """AWS Service Catalog."""
 
-from driftwarden.resources.spec.evidence import LIVE_REVERT
+from driftwarden.resources.spec.citations import LIVE_REVERT
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import DOMAIN_NAMES
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.evidence import DOMAIN_NAMES
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call

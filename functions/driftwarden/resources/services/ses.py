@@ -2,8 +2,8 @@
 
 from driftwarden.resources.spec.attached_policies import parse_policy
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, ParentType, Removal
+from driftwarden.resources.spec.citations import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import NOT_IN_RESPONSE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template

@@ -8,10 +8,10 @@ from typing import Any
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency, is_set, only_with
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.policy_targets import (
     EMPTY_POLICY,

@@ -12,10 +12,10 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, parse_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import BUG_REPORT
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.converters import json_document, tag_map
-from driftwarden.resources.spec.evidence import BUG_REPORT
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

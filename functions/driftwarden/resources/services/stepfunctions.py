@@ -7,13 +7,11 @@ from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.expansion import expand_s3_object
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
+from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.spec.evidence import LIVE_REVERT
+from driftwarden.resources.spec.citations import LIVE_REVERT
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup, list_or_empty, refers_to

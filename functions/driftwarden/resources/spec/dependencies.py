@@ -31,7 +31,7 @@ class Dependency:
         is_automatic: Whether AWS sets `value` itself, so that it is not sent.
         is_replaced: Whether `on` takes over what the fields do, so that their change weakens nothing.
         is_copy: Whether AWS keeps the value of `on` in the field too, even if the field has none now.
-        evidence: Source of the rule (see `evidence.py`).
+        evidence: Source of the rule (see `citations.py`).
     """
 
     paths: tuple[str, ...]

@@ -29,18 +29,14 @@ from enum import Enum
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.citations import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import ComparisonKind, ComparisonMode
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
-from driftwarden.resources.spec.evidence import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import ErrorField
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, ScalingRangesFinder
 from driftwarden.resources.spec.warnings import DeclaredWarning, RevertWarning
-from driftwarden.resources.spec.writes import (
-    AnyWrite,
-    Write,
-    as_is,
-)
+from driftwarden.resources.spec.writes import AnyWrite, Write, as_is
 
 
 class Unset(Enum):
@@ -130,7 +126,7 @@ class Prop:
             can have the same value. The value is not reverted while another resource has it.
 
     Documentation:
-        evidence: Source of the facts that no schema states (see `evidence.py`). Not needed for an `empty`
+        evidence: Source of the facts that no schema states (see `citations.py`). Not needed for an `empty`
             value that a cdkd recording confirms.
     """
 

@@ -82,7 +82,7 @@ class ResourceType:
             for the same responses, so that snapshots store that property again. The default is 0.
 
     Comparing:
-        deploy_inputs: Dotted paths that only control a deployment or deletion, or address the resource. AWS
+        deploy_inputs: Dotted paths that only control a deploy or deletion, or address the resource. AWS
             keeps nothing of them that could be edited, so they are no gap.
         immutable: Dotted paths that no API can change, where the schema or `editable.json` says otherwise.
         expansions: Replace the properties that define other values indirectly with those values.
@@ -98,7 +98,7 @@ class ResourceType:
             For example, `{"Enabled": True}` for an event source mapping that is still being created.
 
     Effects of a deploy:
-        derived_from: For an undeclared property, the properties whose deployment also changes it. What the
+        derived_from: For an undeclared property, the properties whose deploy also changes it. What the
             `expansions` define is added.
         cdkd_replaces: Properties whose change makes cdkd replace the resource, although the schema does not
             mark them create-only (cdkd 0.284, `analyzer/replacement-rules.ts`).

@@ -28,7 +28,7 @@ from driftwarden.resources.schema.types import Shape
 from driftwarden.scan.evaluate.evaluation import add_findings, number_path
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.open_findings.evidence import build_deploy_mask
+from driftwarden.scan.snapshots.open_findings.evidence_builder import build_deploy_mask
 from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.by_value.public_texts import is_plain_name, iter_texts
 from driftwarden.secrets.output.findings import mask_value

@@ -282,7 +282,7 @@ def number_path(path: RedactedPath, taken: set[RedactedPath]) -> RedactedPath:
 
 def describe_ownership(difference: Difference) -> str:
     """Return how other stacks are involved in a difference, or ""."""
-    # A running deployment is left to the warning, so that its start or end does not invalidate a plan.
+    # A running deploy is left to the warning, so that its start or end does not invalidate a plan.
     if difference.is_owner_unknown:
         owner = "another stack"
         if difference.owner_stack:

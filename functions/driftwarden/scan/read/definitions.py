@@ -14,8 +14,8 @@ from driftwarden.aws.denials import find_denied_action, format_config_advice, fo
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
+from driftwarden.core.deployment_settings import join_advice
 from driftwarden.core.errors import ConfigurationError, ValueUnavailable
-from driftwarden.core.installation import join_advice
 from driftwarden.core.text_files import decode_text
 from driftwarden.scan.read.access import ReadAccess
 
@@ -34,7 +34,7 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
         deployed_at: When the resource was last deployed, if that is known.
 
     Raises:
-        ValueUnavailable: The object cannot be read, is too large, or may have changed since the deployment.
+        ValueUnavailable: The object cannot be read, is too large, or may have changed since the deploy.
     """
     request = {"Bucket": location["Bucket"], "Key": location["Key"]}
     if location["Version"]:

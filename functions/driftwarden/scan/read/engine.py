@@ -13,8 +13,8 @@ from typing import Any, Final
 from driftwarden.aws.denials import advise_on_denied_read, find_denied_resource, format_key_advice
 from driftwarden.aws.error_codes import UNKNOWN_OPERATION_CODES
 from driftwarden.aws.failures import log_failure
+from driftwarden.core.deployment_settings import join_advice
 from driftwarden.core.errors import ReadError
-from driftwarden.core.installation import join_advice
 from driftwarden.core.model import (
     ABSENT,
     UNKNOWN,

@@ -1,6 +1,6 @@
 """An adaptive token bucket that halves its rate when throttled and recovers gradually.
 
-Quotas are shared with other scans, deployments and console users in the account. Throttling is the only
+Quotas are shared with other scans, deploys and console users in the account. Throttling is the only
 signal of how much is left.
 """
 

@@ -50,8 +50,8 @@ _MAX_SKIPPED: Final = 10
 _MAX_WORKERS: Final = 4
 _MAX_SECONDS: Final = 120
 """No download starts after this time. The next scan checks the remaining functions."""
-_DEPLOYMENT_MARGIN: Final = timedelta(minutes=10)
-"""How long the rest of a deployment, such as a custom resource, may go on to update a function."""
+_DEPLOY_MARGIN: Final = timedelta(minutes=10)
+"""How long the rest of a deploy, such as a custom resource, may go on to update a function."""
 
 _CODE_PATH: Final = ("Code",)
 _LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
@@ -110,14 +110,14 @@ def _needs_check(result: ResourceScanResult) -> bool:
 
 
 def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
-    """Return whether a function's code or configuration changed after its deployment."""
+    """Return whether a function's code or configuration changed after its deploy."""
     if result.read_context is None:
         return False
     modified_at = result.read_context.get("main.LastModified", "")
     deployed_at = get_deploy_time(result.record, origin)
     if not (modified_at and deployed_at):
         return False
-    return datetime.fromisoformat(modified_at) > deployed_at + _DEPLOYMENT_MARGIN
+    return datetime.fromisoformat(modified_at) > deployed_at + _DEPLOY_MARGIN
 
 
 def _update_check(

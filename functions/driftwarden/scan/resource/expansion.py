@@ -177,6 +177,6 @@ class _Expander:
 
 
 def _reject_placeholders(text: str) -> None:
-    """No deployment resolves references in an S3 object, so its author must not make a scan read a secret."""
+    """No deploy resolves references in an S3 object, so its author must not make a scan read a secret."""
     if REFERENCE_PREFIX in text or UNKNOWN_PREFIX in text:
         raise ValueUnavailable("the S3 object contains text that is reserved for dynamic references")

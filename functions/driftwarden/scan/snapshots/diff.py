@@ -40,13 +40,13 @@ from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
 from driftwarden.scan.snapshots.storage.document import (
-    DeploymentSnapshot,
+    DeploySnapshot,
     FailureSnapshot,
     RecordedOrigin,
     ResourceSnapshot,
 )
 from driftwarden.scan.snapshots.values.correct_values import hash_correct_values
-from driftwarden.scan.snapshots.values.deployments import identify_resource, replace_undeclared_value
+from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource, replace_undeclared_value
 from driftwarden.scan.snapshots.values.edit_defaults import EditDefaultTracker
 from driftwarden.scan.snapshots.values.updates import (
     forget_values,
@@ -70,7 +70,7 @@ class ResourceDiff(NamedTuple):
 class SnapshotDiffer:
     """Compares the resources of one stack with their snapshots. `now` is ISO 8601, UTC.
 
-    The side effects of a deployment count as drift unless `history` and `events` are set.
+    The side effects of a deploy count as drift unless `history` and `events` are set.
     `findings` has those of earlier scans.
     """
 
@@ -110,12 +110,12 @@ class SnapshotDiffer:
         stored = self._follow_pending(result, stored, origins).adopt_applied(result)
         builder = ExpectedValuesBuilder(self.scanner, self.findings, origins, self.now)
         expected = builder.build(result, stored, encoder)
-        earlier = _get_deployment(stored)
+        earlier = _get_deploy(stored)
 
         compared = self._compare(result, expected, earlier, origins)
         if isinstance(compared, ComparedRead):
             tracker = EditDefaultTracker(compared.result, encoder)
-            if restored := tracker.drop_undone(expected.snapshot, expected.deployment):
+            if restored := tracker.drop_undone(expected.snapshot, expected.deploy):
                 expected = builder.build(result, restored, encoder)
                 compared = self._compare(result, expected, earlier, origins)
         if not isinstance(compared, ComparedRead):
@@ -142,7 +142,7 @@ class SnapshotDiffer:
         self,
         result: ResourceScanResult,
         expected: ExpectedValues,
-        earlier: DeploymentSnapshot | None,
+        earlier: DeploySnapshot | None,
         origins: OriginFinder,
     ) -> ComparedRead | ResourceScanResult:
         """Compare a read with the snapshot. If that needs another read, which fails, return its result."""
@@ -266,7 +266,7 @@ class SnapshotDiffer:
 
     @cached_property
     def _side_effect_filter(self) -> SideEffectFilter | None:
-        if not (self.history and self.events and self.scanner.state.deployment_started_at):
+        if not (self.history and self.events and self.scanner.state.deploy_started_at):
             return None
         return SideEffectFilter(self.scanner, self.findings, self._rater, self.history, self.events, self.now)
 
@@ -290,7 +290,7 @@ class SnapshotDiffer:
         outcome = result.resource.outcome
         if record.is_located_by_output:
             return ResourceDiff(result, stored)  # The earlier scan may have used another output.
-        old = _get_deployment(stored)
+        old = _get_deploy(stored)
         is_uncertain = outcome is Outcome.NOT_SUPPORTED and not record.id_verified
         if is_uncertain and old and old.identity == identify_resource(record, self.scanner.state.origin):
             return ResourceDiff(self.scanner.scan_resource(replace(record, id_verified=True)), stored)
@@ -318,7 +318,7 @@ def _build_next_snapshot(
         policies = snapshot.foreign_policies | policies
     return snapshot.model_copy(
         update={
-            "deployment": expected.deployment.model_copy(update={"undeclared_values": undeclared_values}),
+            "deployment": expected.deploy.model_copy(update={"undeclared_values": undeclared_values}),
             "side_effects": separated.pending,
             "unresolved": unresolved,
             "foreign_policies": policies,
@@ -332,7 +332,7 @@ def _to_decision(origin: RecordedOrigin) -> PathDecision:
     return PathDecision(origin.path, verdict, reason)
 
 
-def _get_deployment(snapshot: ResourceSnapshot | None) -> DeploymentSnapshot | None:
+def _get_deploy(snapshot: ResourceSnapshot | None) -> DeploySnapshot | None:
     if snapshot is None:
         return None
     return snapshot.deployment

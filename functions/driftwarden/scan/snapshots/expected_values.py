@@ -16,12 +16,12 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deploys.absorbed import restore_absorbed
-from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChange
+from driftwarden.scan.snapshots.deploys.deploy_change import DeployChange
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, ResourceSnapshot
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.values.adoption import AdoptionFilter
-from driftwarden.scan.snapshots.values.deployments import describe_deployment
+from driftwarden.scan.snapshots.values.deploy_snapshots import describe_deploy
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.scan.snapshots.values.updates import (
     follow_deploy,
@@ -37,7 +37,7 @@ class ExpectedValues:
 
     Attributes:
         snapshot: The stored snapshot, or an empty one for a new or replaced resource.
-        deployment: The current deployment and its undeclared values. It supersedes `snapshot.deployment`.
+        deploy: The current deploy and its undeclared values. It supersedes `snapshot.deployment`.
         record: The resource's expected state, corrected for absorbed edits and stack tags.
         is_corrected: Whether that correction changed the state that the first scan used.
         still_open_paths: The paths of earlier findings that would stay open without a comparison.
@@ -45,7 +45,7 @@ class ExpectedValues:
     """
 
     snapshot: ResourceSnapshot
-    deployment: DeploymentSnapshot
+    deploy: DeploySnapshot
     record: ResourceState
     is_corrected: bool
     still_open_paths: Sequence[PropertyPath]
@@ -73,37 +73,37 @@ class ExpectedValuesBuilder:
             origins=self.origins,
             open_paths=self.findings.list_open_paths(result),
         )
-        snapshot, deployment = self._follow_deployment(stored, result, encoder, adoption)
+        snapshot, deploy = self._follow_deploy(stored, result, encoder, adoption)
         earlier = (stored or snapshot).deployment
-        deployment = adoption.filter_watched(deployment, snapshot.deployment, replaced=earlier)
+        deploy = adoption.filter_watched(deploy, snapshot.deployment, replaced=earlier)
         still_open_paths = self.findings.list_still_open_paths(result)
 
         # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
-        absorbed = [path for path in deployment.absorbed_paths if not overlaps(path, accepted)]
-        restored_record = restore_absorbed(deployment, absorbed, result, encoder)
+        absorbed = [path for path in deploy.absorbed_paths if not overlaps(path, accepted)]
+        restored_record = restore_absorbed(deploy, absorbed, result, encoder)
         snapshot_with_tags, corrected_record = follow_stack_tags(snapshot, restored_record, result.live or {})
         return ExpectedValues(
             snapshot=snapshot_with_tags,
-            deployment=deployment,
-            record=replace(corrected_record, schema_date=deployment.schema_date),
+            deploy=deploy,
+            record=replace(corrected_record, schema_date=deploy.schema_date),
             is_corrected=corrected_record != record,
             still_open_paths=still_open_paths,
             encoder=encoder,
         )
 
-    def _follow_deployment(
+    def _follow_deploy(
         self,
         stored: ResourceSnapshot | None,
         result: ResourceScanResult,
         encoder: ValueEncoder,
         adoption: AdoptionFilter,
-    ) -> tuple[ResourceSnapshot, DeploymentSnapshot]:
-        """Return the snapshot to continue with, and the resource's current deployment."""
+    ) -> tuple[ResourceSnapshot, DeploySnapshot]:
+        """Return the snapshot to continue with, and the resource's current deploy."""
         record = encoder.record
         origin = self.scanner.state.origin
         if stored is None or stored.deployment is None:
-            first = describe_deployment(encoder, origin, read_undeclared_values(result, record))
+            first = describe_deploy(encoder, origin, read_undeclared_values(result, record))
             return create_snapshot(self.now), adoption.filter_first_read(first, replaced=None)
 
         old = stored.deployment
@@ -118,16 +118,16 @@ class ExpectedValuesBuilder:
         if old.state_etag == origin.etag:
             return stored, old
 
-        new = describe_deployment(encoder, origin, read_undeclared_values(result, record))
+        new = describe_deploy(encoder, origin, read_undeclared_values(result, record))
         if old.identity != new.identity:  # The resource was replaced.
             snapshot = follow_replacement(create_snapshot(self.now), stored)
             return snapshot, adoption.filter_first_read(new, replaced=old)
-        change = DeploymentChange(self.findings.list_open(record.logical_id), old, new, encoder)
-        deployment = change.apply(result, self.scanner.context, self.origins)
+        change = DeployChange(self.findings.list_open(record.logical_id), old, new, encoder)
+        deploy = change.apply(result, self.scanner.context, self.origins)
         failure = self.scanner.state.failed_operation
         if failure and record.logical_id in failure.undeleted:
-            return stored, deployment  # The deletion has changed the resource's time, but it updates nothing.
-        return follow_deploy(stored, old, deployment, record), deployment
+            return stored, deploy  # The deletion has changed the resource's time, but it updates nothing.
+        return follow_deploy(stored, old, deploy, record), deploy
 
 
 def create_snapshot(now: str) -> ResourceSnapshot:

@@ -2,7 +2,7 @@
 
 Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is no
 news, so the first scan that can list them adopts it. A later change or a second trigger is a finding.
-`find_origin` decides, and a high value has evidence only within `_MAX_WAIT` of the upgrade.
+`find_origin` decides, and a high value has a signal only within `_MAX_WAIT` of the upgrade.
 
 A name is new if the type's `read_formats` has it and the snapshot does not. A resource without a snapshot has
 no new names. This module is about what the comparison with the template reports, and `values/adoption.py`
@@ -25,7 +25,7 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.expected_values import ExpectedValues
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.read_comparison import ComparedRead
 from driftwarden.scan.snapshots.storage.document import AdoptedValue
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
@@ -100,11 +100,11 @@ class NewReadAdopter:
         """Return the entry that adopts a difference, or None if it must be reported."""
         if not _is_undeclared(item):
             return None
-        evidence = DeployEvidence.NEWLY_READ
+        signal = DeploySignal.NEWLY_READ
         if is_overdue and self.rater.rate(result, item).level is SeverityLevel.HIGH:
-            evidence = DeployEvidence.READ_LATE
+            signal = DeploySignal.READ_LATE
         is_reported = self.findings.has_finding(result, item.path)
-        if not self.origins.find(result, [item], evidence, is_reported=is_reported).is_deploy:
+        if not self.origins.find(result, [item], signal, is_reported=is_reported).is_deploy:
             return None
         is_secret = item.hides_values or expected.encoder.is_secret(item.path, item.live)
         value_hash = expected.encoder.hash(_normalize(item), is_secret=is_secret)

@@ -1,6 +1,6 @@
 """Decides whether a deploy set a changed value, or someone edited it. No other module decides that.
 
-A caller supplies the `DeployEvidence` that it found, and `find_origin` applies one rule:
+A caller supplies the `DeploySignal` that it found, and `find_origin` applies one rule:
 
 1. Proof explains any value.
 2. Without proof, a deploy never explains the value of an open finding, or a critical value.
@@ -10,10 +10,10 @@ The same rule applies to a value that AWS may have filled in, or that a scan rea
 is critical if its built-in severity or a `[[severity]]` entry says so.
 
 For example, a deploy changes one field of a bucket's `AccessRules`, and an omitted field has changed too. The
-evidence is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted, unless it makes the
+signal is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted, unless it makes the
 bucket public.
 
-`explain` prints the reason. To see who supplied its evidence, search for the name of the enumeration member.
+`explain` prints the reason. To see who supplied its signal, search for the name of the enumeration member.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 
 class Strength(Enum):
-    """What evidence says about a value.
+    """What a signal says about a value.
 
     Attributes:
         PROOF: A deploy left exactly this value.
@@ -45,7 +45,7 @@ class Strength(Enum):
     NONE = auto()
 
 
-class DeployEvidence(Enum):
+class DeploySignal(Enum):
     """What a scan knows about the deploy behind a changed value. Snapshots store the names of the members."""
 
     CORRECT_BEFORE = Strength.PROOF, "The last scan before the deploy found this value correct"
@@ -115,20 +115,20 @@ EXPECTED_VALUE: Final = ChangedValue(is_critical=lambda: False)
 """A value that has changed back to the expected one. There is no difference to rate, and nothing to adopt."""
 
 
-def find_origin(change: ChangedValue, evidence: DeployEvidence) -> Origin:
+def find_origin(change: ChangedValue, signal: DeploySignal) -> Origin:
     """Return where a changed value comes from."""
-    reason = evidence.description
-    if evidence.strength is Strength.PROOF:
+    reason = signal.description
+    if signal.strength is Strength.PROOF:
         return Origin(OriginKind.DEPLOY, f"{reason}.")
-    if evidence.strength is Strength.NONE:
+    if signal.strength is Strength.NONE:
         return Origin(OriginKind.EDIT, f"{reason}.")
     if change.is_reported:
         return Origin(OriginKind.EDIT, f"{reason}, but that does not explain an open finding.")
     if change.is_critical():
         return Origin(OriginKind.EDIT, f"{reason}, but that does not explain a critical value.")
-    if evidence is DeployEvidence.FIRST_READ:
+    if signal is DeploySignal.FIRST_READ:
         return Origin(OriginKind.DEPLOY, f"{reason}.")
-    if evidence.strength is Strength.ASSUMPTION:
+    if signal.strength is Strength.ASSUMPTION:
         return Origin(OriginKind.DEPLOY, f"{reason}, and the value is not critical.")
     return Origin(OriginKind.UNKNOWN, f"{reason}.")
 
@@ -137,7 +137,7 @@ class OriginFinder:
     """Applies `find_origin` to the differences of one resource, and keeps the decisions for `explain`.
 
     Attributes:
-        origins: By redacted path. A value without any evidence is an ordinary edit, and has no entry.
+        origins: By redacted path. A value without any signal is an ordinary edit, and has no entry.
     """
 
     def __init__(self, rater: DifferenceRater) -> None:
@@ -148,13 +148,13 @@ class OriginFinder:
         self,
         result: ResourceScanResult,
         differences: Sequence[Difference],
-        evidence: DeployEvidence,
+        signal: DeploySignal,
         *,
         is_reported: bool = False,
     ) -> Origin:
         """Return the origin of one value. If it has several `differences`, the most severe one counts."""
-        origin = self.predict(result, differences, evidence, is_reported=is_reported)
-        if evidence is not DeployEvidence.NONE:
+        origin = self.predict(result, differences, signal, is_reported=is_reported)
+        if signal is not DeploySignal.NONE:
             self.origins |= {result.mask_path(item): origin for item in differences}
         return origin
 
@@ -162,15 +162,15 @@ class OriginFinder:
         self,
         result: ResourceScanResult,
         differences: Sequence[Difference],
-        evidence: DeployEvidence,
+        signal: DeploySignal,
         *,
         is_reported: bool,
     ) -> Origin:
-        """Return what `find` would, for evidence that is not confirmed. The decision is not kept."""
+        """Return what `find` would, for a signal that is not confirmed. The decision is not kept."""
 
         def is_critical() -> bool:
-            if evidence is DeployEvidence.FIRST_READ:
+            if signal is DeploySignal.FIRST_READ:
                 return any(self._rater.is_critical_at_first_read(result, item) for item in differences)
             return any(self._rater.is_critical(result, item) for item in differences)
 
-        return find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), evidence)
+        return find_origin(ChangedValue(is_reported=is_reported, is_critical=is_critical), signal)

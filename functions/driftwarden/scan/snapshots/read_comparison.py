@@ -18,9 +18,9 @@ from driftwarden.scan.snapshots.hidden.hashes import HashChecker
 from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import (
-    DeploymentSnapshot,
+    DeploySnapshot,
     ForeignPolicySnapshot,
     UnresolvedSnapshot,
 )
@@ -59,7 +59,7 @@ class ReadComparison:
         self._scanner = scanner
         self._findings = findings
         self._origins = origins
-        self._stored = expected.deployment.undeclared_values or {}
+        self._stored = expected.deploy.undeclared_values or {}
         self._undeclared = self._compare_undeclared(result)
 
     def _compare_undeclared(self, result: ResourceScanResult) -> UndeclaredComparison:
@@ -81,26 +81,26 @@ class ReadComparison:
     def needs_rescan(self) -> bool:
         """Return whether the result may be outdated, or was compared with the wrong expected values."""
         result = self._result
-        deployment = self._expected.deployment
+        deploy = self._expected.deploy
         # An outdated batch response must neither report a change nor end an operator's acceptance of one.
         if result.used_prefetch:
             acceptances = list_acceptances(self._scanner.state, result)
-            has_acceptance = any(item.id not in deployment.ended_acceptances for item in acceptances)
+            has_acceptance = any(item.id not in deploy.ended_acceptances for item in acceptances)
             if has_acceptance or any(self._undeclared.iter_changes()):
                 return True
         # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
-        has_older_schema = deployment.schema_date < get_schema_date()
+        has_older_schema = deploy.schema_date < get_schema_date()
         if has_older_schema and any(
             item.expected_from is ExpectedFrom.CAPTURE for item in result.differences
         ):
             return True
         return self._expected.is_corrected
 
-    def compare(self, earlier: DeploymentSnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
+    def compare(self, earlier: DeploySnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
         """Compare the hidden values, the undeclared values, and the policies of other stacks.
 
         Args:
-            earlier: The deployment as the last scan stored it, if any.
+            earlier: The deploy as the last scan stored it, if any.
             now: The time of this scan (ISO 8601, UTC).
             saves_snapshots: Whether the caller stores the new hashes.
         """
@@ -135,13 +135,11 @@ class ReadComparison:
 
     def _add_undeclared_changes(self, result: ResourceScanResult) -> ResourceScanResult:
         """Mark absorbed edits, and add the changes since the snapshot that the scan does not report yet."""
-        deployment = self._expected.deployment
+        deploy = self._expected.deploy
         encoder = self._expected.encoder
         since = self._expected.snapshot.first_read_at
         open_paths = self._findings.list_open_paths(result)
-        differences = [
-            mark_absorbed(item, deployment, open_paths, since, encoder) for item in result.differences
-        ]
+        differences = [mark_absorbed(item, deploy, open_paths, since, encoder) for item in result.differences]
         if self._scanner.policy.undeclared == "ignore":
             return replace(result, differences=tuple(differences), snapshot_changes=())
 
@@ -172,15 +170,15 @@ class ReadComparison:
         field = watched.fields.get(str(item.path[0]))
         if field is None or not field.is_used_by_deploys:
             return False
-        evidence = DeployEvidence.DEPLOY_RUNNING
-        return self._origins.find(self._result, [item], evidence, is_reported=is_reported).is_deploy
+        signal = DeploySignal.DEPLOY_RUNNING
+        return self._origins.find(self._result, [item], signal, is_reported=is_reported).is_deploy
 
     def _add_decisions(
-        self, result: ResourceScanResult, earlier: DeploymentSnapshot | None
+        self, result: ResourceScanResult, earlier: DeploySnapshot | None
     ) -> ResourceScanResult:
         """Add the explanations of how undeclared values were compared, if the scanner records them."""
         if not (self._scanner.records_decisions and earlier and earlier.undeclared_values):
             return result
-        # After a deploy, the current snapshot has parts of this read, so only the earlier one is evidence.
+        # After a deploy, the current snapshot has parts of this read, so only the earlier one counts.
         decisions = self._undeclared.iter_decisions(earlier.undeclared_values)
         return replace(result, decisions=(*result.decisions, *decisions))

@@ -26,7 +26,7 @@ from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
-from driftwarden.scan.snapshots.values.deployments import follow_resources
+from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
 
 NOT_CHECKED = (
     "Without a snapshot, as in a first scan, most common edits of properties that the template omits are "
@@ -60,7 +60,7 @@ class SnapshotReader:
         warn: Called with a message if a snapshot or its key is unavailable. `NOT_CHECKED` is a message of its
             own, so that a command can print it once for all stacks.
         key_clients: Clients for decrypting the HMAC key.
-        open_events: Opens the event history that tells the side effects of a deployment from edits.
+        open_events: Opens the event history that tells the side effects of a deploy from edits.
     """
 
     bucket: ReportBucket

@@ -25,7 +25,7 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import SideEffects
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 
@@ -89,7 +89,7 @@ class SideEffectFilter:
                 continue
             # Ask as if CloudTrail showed no other writer. It is searched only if that would be enough.
             is_reported = not is_known and overlaps(item.path, open_paths)
-            origin = origins.predict(result, [item], DeployEvidence.NO_OTHER_WRITER, is_reported=is_reported)
+            origin = origins.predict(result, [item], DeploySignal.NO_OTHER_WRITER, is_reported=is_reported)
             if origin.is_deploy and is_known:
                 known.append(item)
             elif origin.is_deploy:
@@ -104,7 +104,7 @@ class SideEffectFilter:
         effect_paths = [change.path for change in effects.changes]
         found = [item for item in storable if item.path in effect_paths]
         for item in found:
-            origins.find(result, [item], DeployEvidence.NO_OTHER_WRITER)
+            origins.find(result, [item], DeploySignal.NO_OTHER_WRITER)
         recheck_at = shift_timestamp(effects.seen_at, EVENT_HISTORY_LAG)
         if self.now >= recheck_at:
             remaining = tuple(item for item in result.differences if item not in found)
@@ -126,7 +126,7 @@ class SideEffectFilter:
 
     @cached_property
     def _checker(self) -> SideEffectChecker:
-        # Imported lazily: most deployments change no undeclared value.
+        # Imported lazily: most deploys change no undeclared value.
         from driftwarden.scan.snapshots.deploys.side_effects import SideEffectChecker
 
         return SideEffectChecker(self.scanner, self.history, self.events, self.now)

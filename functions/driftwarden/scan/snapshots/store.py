@@ -40,7 +40,7 @@ from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot, StackSnapshot
 from driftwarden.scan.snapshots.storage.hash_key import HashKey
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
-from driftwarden.scan.snapshots.values.deployments import follow_resources
+from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
 
 log = logging.getLogger(__name__)
 
@@ -107,7 +107,7 @@ class SnapshotStore:
     ) -> Sequence[ResourceScanResult]:
         """Compare a stack's scan results with its snapshot and history, and prepare the snapshot for `save`.
 
-        With `events`, the side effects of a deployment are told from edits.
+        With `events`, the side effects of a deploy are told from edits.
 
         Returns:
             The results in order, with the changes since the snapshot and the findings that stay open. If S3

@@ -23,8 +23,8 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.deployment_settings import join_advice, may_read_secrets
 from driftwarden.core.faults import Fault
-from driftwarden.core.installation import join_advice, may_read_secrets
 from driftwarden.core.model import NotComparedCause
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.secrets.text.references import PARAMETER_STORE, SECRETS_MANAGER

@@ -59,7 +59,7 @@ class StackCatalog:
         return StackDescription(self.api.describe(stack))
 
     def get_contents(self, stack: StackDescription) -> StackContents:
-        """Return the stack's contents. They are not cached while a deployment changes them."""
+        """Return the stack's contents. They are not cached while a deploy changes them."""
         if stack.is_deploying:
             return StackContents(self.api, stack.arn)
         return self._get_cached(stack.arn, stack.revision)
@@ -138,7 +138,7 @@ class StackCatalog:
         return by_name
 
     def list_exports(self, importer: StackDescription) -> Mapping[str, str]:
-        """Return the exports. One in use cannot change, so only a newer deployment needs a new listing."""
+        """Return the exports. One in use cannot change, so only a newer deploy needs a new listing."""
         with self._exports_lock:
             if self._exports_listed_at < importer.updated_at:
                 self._exports_listed_at = max(datetime.now(UTC), importer.updated_at)

@@ -52,7 +52,7 @@ class _EventProperties:
         """Return the `ResourceProperties` of the resource's last completed event.
 
         Returns None if that event is too old, or its properties are missing or truncated. An earlier event
-        is never used, because it describes an earlier deployment.
+        is never used, because it describes an earlier deploy.
         """
         self._read_until_deployed(key)
         return _parse_properties(self._deployed_json.get(key, ""))

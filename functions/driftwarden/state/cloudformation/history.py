@@ -1,4 +1,4 @@
-"""The properties that each resource had in earlier deployments, according to the stack's events.
+"""The properties that each resource had in earlier deploys, according to the stack's events.
 
 The events also show whether a resource was created or imported. An import records a template without
 applying it. No recorded response shows the events of a stack refactor, or the properties in those of an

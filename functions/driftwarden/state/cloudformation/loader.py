@@ -77,7 +77,7 @@ class StackLoader(Lookups):
         if logical_id in self._template.resources:
             secrets = self.resolver.get_secret_parameters(logical_id)
         else:
-            # A deployment is removing the nested stack, so the origin of its parameters is unknown.
+            # A deploy is removing the nested stack, so the origin of its parameters is unknown.
             secrets = frozenset({ALL_PARAMETERS})
         return StackLoader(self._catalog, child, secrets, self._output_stacks)
 

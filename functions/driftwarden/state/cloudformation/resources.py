@@ -51,7 +51,7 @@ class StackResources:
         return records
 
     def load_changing(self, logical_ids: Collection[str]) -> dict[str, ResourceState]:
-        """Return those of the given resources that a running or failed deployment may still change.
+        """Return those of the given resources that a running or failed deploy may still change.
 
         These are the resources whose status is not stable, those not created yet, and all that refer to one
         of them. CloudFormation deploys in dependency order, so a dependent's status can be an old one.

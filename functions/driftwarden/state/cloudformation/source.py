@@ -196,7 +196,7 @@ class CloudFormationSource(StackSource):
         return [StackRef(found, region, self.kind) for found in names]
 
     def _load_declared(self, ref: StackRef) -> StackState:
-        """Load again if a deployment started or ended between the requests, which are not atomic."""
+        """Load again if a deploy started or ended between the requests, which are not atomic."""
         for _ in range(_MAX_LOAD_ATTEMPTS - 1):
             state = self._build_state(ref)
             if not self.is_stale(state):
@@ -212,7 +212,7 @@ class CloudFormationSource(StackSource):
             raise StateUnreadable(f"{root.name} is a nested stack. Name it {name}, or watch its root stack.")
 
         records, failed_operation = self._load_records(ref, lineage)
-        # The stack's own time is the start of the deployment.
+        # The stack's own time is the start of the deploy.
         deploy_times = [record.deployed_at for record in records.values() if record.deployed_at]
         finished = max([stack.updated_at, *deploy_times])
         origin = StateOrigin(
@@ -242,8 +242,8 @@ class CloudFormationSource(StackSource):
             is_stable=all(member.is_stable for member in lineage),
             is_stabilizing=is_express and datetime.now(UTC) - finished < _MAX_STABILIZATION,
             failed_operation=failed_operation,
-            deployment_started_at=format_timestamp(stack.updated_at),
-            deployment_role=stack.item.get("RoleARN", ""),
+            deploy_started_at=format_timestamp(stack.updated_at),
+            deploy_role=stack.item.get("RoleARN", ""),
         )
 
     def _load_records(

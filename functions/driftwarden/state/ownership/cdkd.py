@@ -31,7 +31,7 @@ class CdkdDeclarations:
         # On Python 3.11, `cached_property` has one lock for all instances, which would block other buckets.
         self._list_etags = cache(partial(bucket.list_etags, keys.root))
         self._read_lock = cache(partial(read_lock, bucket))
-        self._is_deployment_lock = cache(self._check_lock)
+        self._is_deploy_lock = cache(self._check_lock)
 
     def list_stacks(self) -> dict[str, StackDeclarations]:
         stacks = {}
@@ -41,13 +41,13 @@ class CdkdDeclarations:
         return stacks
 
     def list_deploying(self) -> list[StackRef]:
-        """Return the stacks that cdkd has locked. A first deployment has a lock, but no state yet."""
+        """Return the stacks that cdkd has locked. A first deploy has a lock, but no state yet."""
         deploying = []
         for key in self._list_etags():
             if not key.endswith("/lock.json"):
                 continue
             ref = self._keys.parse(key.removesuffix("lock.json") + "state.json")
-            if ref and self._is_deployment_lock(key):
+            if ref and self._is_deploy_lock(key):
                 deploying.append(ref)
         return deploying
 
@@ -60,7 +60,7 @@ class CdkdDeclarations:
         return None
 
     def _check_lock(self, key: str) -> bool:
-        """Return whether a listed lock may belong to a deployment.
+        """Return whether a listed lock may belong to a deploy.
 
         A lock that cannot be fetched counts as one. A corrupt or expired lock does not, nor one of our own.
         """
@@ -69,7 +69,7 @@ class CdkdDeclarations:
         except StateError:
             return True
         if lock is None:
-            return True  # A deployment ended after the listing, which therefore lacks its state.
+            return True  # A deploy ended after the listing, which therefore lacks its state.
         if lock.body is None:
             return False
 

@@ -94,7 +94,7 @@ class CloudFormationDeclarations:
         contents = self._catalog.get_contents(stack)
         rows = contents.list_resources()
         types = {}
-        # The list lacks what a deployment has not started yet. An empty one is checked by the loader.
+        # The list lacks what a deploy has not started yet. An empty one is checked by the loader.
         if stack.is_deploying or not rows:
             for name, declaration in contents.get_template().resources.items():
                 types[name] = _list_lookup_types(declaration["Type"])

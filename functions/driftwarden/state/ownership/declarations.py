@@ -65,7 +65,7 @@ def is_commonly_attached(type_name: str) -> bool:
 
 
 def build_deploying_answer(ref: StackRef) -> Answer:
-    """Return the answer to any question that depends on the running deployment of a stack."""
+    """Return the answer to any question that depends on the running deploy of a stack."""
     return Answer.unknown(f"Stack {format_stack_name(ref)} is being deployed.", awaits_deployment=True)
 
 

@@ -97,7 +97,7 @@ def test_accepted_finding_is_quiet_until_it_is_withdrawn(
 
 @pytest.mark.parametrize(("name", "value"), EDITS)
 @pytest.mark.parametrize("is_from_drift", [False, True], ids=["accept", "drift"])
-def test_withdrawal_works_without_a_scanner_and_after_a_deployment(
+def test_withdrawal_works_without_a_scanner_and_after_a_deploy(
     watched: WatchedStack, name: str, value: int, is_from_drift: bool
 ) -> None:
     edit(watched, name, value)

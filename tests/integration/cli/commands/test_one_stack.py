@@ -380,7 +380,7 @@ class TestListedStack:
         assert "Next scan: overdue" in explain("Shop")
         assert [digest["severity"] for digest in run_digest(stack)] == ["critical"]
 
-    def test_deployment_holds_the_alert(self, stack: WatchedStack) -> None:
+    def test_deploy_holds_the_alert(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90
         stack.lock()
         assert stack.scan() == []

@@ -1,4 +1,4 @@
-"""What a deployed scanner concludes from event history: authors, and the side effects of a deployment."""
+"""What a deployed scanner concludes from event history: authors, and the side effects of a deploy."""
 
 from __future__ import annotations
 
@@ -184,7 +184,7 @@ class TestAuthors:
         shop.scan()
         assert shop.list_authors() == {"VisibilityTimeout": "ana"}
 
-    def test_edit_before_a_deployment_keeps_its_author(self, shop: Shop) -> None:
+    def test_edit_before_a_deploy_keeps_its_author(self, shop: Shop) -> None:
         shop.edit("mal", DelaySeconds="9")
         shop.deploy()
         assert "DelaySeconds" in shop.scan()
@@ -308,13 +308,13 @@ class TestSideEffects:
             "service",
         ],
     )
-    def test_write_during_the_deployment(self, shop: Shop, fields: dict[str, Any], is_alerted: bool) -> None:
+    def test_write_during_the_deploy(self, shop: Shop, fields: dict[str, Any], is_alerted: bool) -> None:
         shop.deploy()
         shop.records.append(shop.build_record(**fields))
         assert bool(shop.scan()) is is_alerted
 
     @pytest.mark.parametrize("clue", ["time", "role", "caller"])
-    def test_another_stack_is_not_the_deployment(self, shop: Shop, clue: str) -> None:
+    def test_another_stack_is_not_the_deploy(self, shop: Shop, clue: str) -> None:
         shop.deploy()
         if clue == "time":
             shop.wait()
@@ -346,7 +346,7 @@ class TestSideEffects:
         shop.deploy(KmsMasterKeyId="arn:aws:kms:us-east-1:999988887777:key/1")
         assert "KmsMasterKeyId" in shop.scan()
 
-    def test_change_without_a_deployment_or_after_it_alerts(self, shop: Shop) -> None:
+    def test_change_without_a_deploy_or_after_it_alerts(self, shop: Shop) -> None:
         shop.deploy()
         assert shop.scan() == []
         shop.records.remove(shop.edit("mal", MaximumMessageSize="6000", MessageRetentionPeriod="600"))
@@ -372,7 +372,7 @@ class TestSideEffects:
         shop.deploy()
         assert shop.scan() == [DERIVED]
 
-    def test_scan_during_the_deployment_changes_nothing(self, shop: Shop) -> None:
+    def test_scan_during_the_deploy_changes_nothing(self, shop: Shop) -> None:
         shop.deploy()
         shop.stack.set_status("UPDATE_IN_PROGRESS")
         assert shop.scan() == []
@@ -380,7 +380,7 @@ class TestSideEffects:
         shop.scan()
         assert (shop.alerts, shop.list_authors(), shop.load("latest")["exitStatus"]) == ([], {}, 0)
 
-    def test_second_deployment_before_the_recheck_is_quiet(self, shop: Shop) -> None:
+    def test_second_deploy_before_the_recheck_is_quiet(self, shop: Shop) -> None:
         for timeout, size in ((60, "262144"), (70, "1048576")):
             shop.deploy(timeout, MaximumMessageSize=size)
             assert shop.scan() == []

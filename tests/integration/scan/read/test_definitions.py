@@ -367,7 +367,7 @@ def test_revert_refuses_a_method_and_never_sends_the_definition(
     assert [operation["path"] for operation in update["patchOperations"]] == ["/policy"]
 
 
-def test_deployments_are_quiet_and_end_an_acceptance(account: Account, gateway: FakeApiGateway) -> None:
+def test_deploys_are_quiet_and_end_an_acceptance(account: Account, gateway: FakeApiGateway) -> None:
     account.install_driftwarden()
     deploy(account, REST, {"Body": gateway.rest_body})
     assert account.find_drift() == []
@@ -565,7 +565,7 @@ def test_pinned_version_is_compared_after_an_overwrite(account: Account, machine
     assert_fully_compared(account.scan())
 
 
-@pytest.mark.usefixtures("config_file_installation")
+@pytest.mark.usefixtures("config_file_deployment")
 def test_denied_object_is_a_gap_that_a_setting_clears(
     account: Account, machine: Machine, gateway: FakeApiGateway
 ) -> None:

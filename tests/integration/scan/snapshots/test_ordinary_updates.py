@@ -1,4 +1,4 @@
-"""A series of ordinary deployments sends no alert, although each changes values that were stored."""
+"""A series of ordinary deploys sends no alert, although each changes values that were stored."""
 
 from __future__ import annotations
 

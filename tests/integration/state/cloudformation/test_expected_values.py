@@ -206,7 +206,7 @@ def test_question_mark_matches_only_a_non_ascii_character(declared: Any, live: A
     assert restore_text(declared, live) == expected
 
 
-def test_parameter_that_changed_after_the_deployment_is_not_drift_or_written(account: Account) -> None:
+def test_parameter_that_changed_after_the_deploy_is_not_drift_or_written(account: Account) -> None:
     ssm = account.client("ssm")
     ssm.put_parameter(Name="release", Value="one", Type="String")
     declared = {"LATEST": "{{resolve:ssm:release}}", "PINNED": "{{resolve:ssm:release:1}}"}
@@ -339,7 +339,7 @@ def test_stack_tags_are_expected_where_they_are_live(account: Account) -> None:
     assert account.sqs.list_queue_tags(QueueUrl=account.url)["Tags"] == tags
 
 
-def test_stack_tags_change_quietly_with_a_deployment_but_not_by_removal(account: Account) -> None:
+def test_stack_tags_change_quietly_with_a_deploy_but_not_by_removal(account: Account) -> None:
     account.install_driftwarden()
     for tags in ({}, {"team": "one"}, {}, {"team": "two"}, {"team": "three"}):
         account.sqs.untag_queue(QueueUrl=account.url, TagKeys=["team"])

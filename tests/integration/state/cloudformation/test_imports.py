@@ -1,6 +1,6 @@
 """A revert grants no access that only an import declared.
 
-The events have the order and the reasons of published deployment logs. Their properties are written by hand.
+The events have the order and the reasons of published deploy logs. Their properties are written by hand.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ DEPLOYED: dict[str, Recorder] = {
 
 
 @pytest.mark.parametrize("case", [*UNDEPLOYED, *DEPLOYED])
-def test_policy_is_attached_only_if_a_deployment_did_so(account: Account, iam: Any, case: str) -> None:
+def test_policy_is_attached_only_if_a_deploy_did_so(account: Account, iam: Any, case: str) -> None:
     (UNDEPLOYED | DEPLOYED)[case](deploy(account, ROLE, "worker", CLAIM))
     output = revert(account)
     assert (list_attached(iam), ADVICE in output) == (([ADMIN], False) if case in DEPLOYED else ([], True))

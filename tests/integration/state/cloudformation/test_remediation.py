@@ -98,7 +98,7 @@ def test_unsettled_stack_is_not_written(drifted: Account, status: str, command: 
 
 
 @pytest.mark.parametrize("tag", ["edited", "declared"], ids=["between writes", "after the last write"])
-def test_overlapping_deployment_stops_the_revert_and_is_reported(
+def test_overlapping_deploy_stops_the_revert_and_is_reported(
     drifted: Account, monkeypatch: pytest.MonkeyPatch, tag: str
 ) -> None:
     properties = {"Tags": [{"Key": "team", "Value": "declared"}]}

@@ -107,7 +107,7 @@ def test_malformed_template_fails_only_its_stack(account: Account) -> None:
     assert (result.status, len(broken["notCompared"]), len(shop["clean"])) == (1, 1, 1)
 
 
-def test_deployment_during_a_load_loads_again(account: Account, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_deploy_during_a_load_loads_again(account: Account, monkeypatch: pytest.MonkeyPatch) -> None:
     account.deploy_queue()
     original = StackApi.get_template
 

@@ -82,7 +82,7 @@ def create_lookup(author: Author = ANN) -> Mock:
 def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: Any) -> TrackedFinding:
     """Return a finding after a scan that reports `reported`, or nothing."""
     fields = {
-        "during_deployment": "",
+        "during_deploy": "",
         "destroyed": False,
         "finished_at": NOW,
         "covers": lambda _: True,
@@ -98,7 +98,7 @@ def track(finding: TrackedFinding, reported: Any, source: Mock | None, **scan: A
 
 HIDDEN = replace(OPEN, state=FindingState.IGNORED)
 TRUSTED = report(trusted_roles=("Tool",), rule_roles=("Tool",))
-DEPLOYING = {"during_deployment": "UPDATE_IN_PROGRESS"}
+DEPLOYING = {"during_deploy": "UPDATE_IN_PROGRESS"}
 
 
 @table(

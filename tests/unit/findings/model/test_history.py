@@ -197,19 +197,19 @@ def test_coverage_gap_alerts_once_on_open_and_close(timeline: ScanTimeline) -> N
     assert get_logical_ids(timeline.scan(make_clean()).closed) == ["(incomplete scan)"]
 
 
-class TestDuringDeployment:
+class TestDuringDeploy:
     def test_defers_noncritical_findings(self, timeline: ScanTimeline) -> None:
-        during: Any = {"during_deployment": "the stack is locked"}
+        during: Any = {"during_deploy": "the stack is locked"}
         changes = timeline.scan(make_drifted(), make_critical(), **during)
         assert (get_logical_ids(changes.new), get_logical_ids(changes.unchanged)) == (["Url"], ["Queue"])
         assert get_logical_ids(timeline.scan(make_drifted(), make_critical()).new) == ["Queue"]
 
     def test_transient_drift_sends_no_alert(self, timeline: ScanTimeline) -> None:
-        assert not timeline.scan(make_drifted(), during_deployment="the stack is locked").is_alert_due
+        assert not timeline.scan(make_drifted(), during_deploy="the stack is locked").is_alert_due
         assert not timeline.scan(make_clean()).is_alert_due
 
     def test_deferral_ends_after_an_hour(self, timeline: ScanTimeline) -> None:
-        locked: Any = {"during_deployment": "the stack is locked"}
+        locked: Any = {"during_deploy": "the stack is locked"}
         assert not timeline.scan(make_drifted(), **locked).is_alert_due
         assert timeline.scan(make_drifted(), **locked).is_alert_due
 

@@ -36,7 +36,7 @@ def test_gap_during_a_deploy_is_news_only_if_it_lasts(
     timeline: ScanTimeline, after: list[str], is_news: bool
 ) -> None:
     timeline.scan(deny("Tags"))
-    assert not timeline.scan(deny("Tags", "Policy"), during_deployment="updating").is_alert_due
+    assert not timeline.scan(deny("Tags", "Policy"), during_deploy="updating").is_alert_due
     assert timeline.scan(deny(*after)).is_alert_due is is_news
 
 

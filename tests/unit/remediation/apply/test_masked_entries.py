@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from driftwarden.remediation.apply.evidence import check_reverted
+from driftwarden.remediation.apply.live_checks import check_reverted
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.scan.evaluate.deploy_masks import rebuild_findings, restrict_to_public_texts
 from driftwarden.scan.evaluate.evaluation import add_findings

@@ -157,10 +157,10 @@ def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any
             scanner=scanner, hasher=lambda _: None, findings=findings, now="2025-01-31T08:15:00Z"
         )
         snapshots = [differ.diff(result, None)[1] for result in results]
-        deployment = snapshots[1] and snapshots[1].deployment
-        assert deployment
-        assert deployment.undeclared_values is not None
-        deployment.undeclared_values["Description"] = "earlier"
+        deployed = snapshots[1] and snapshots[1].deployment
+        assert deployed
+        assert deployed.undeclared_values is not None
+        deployed.undeclared_values["Description"] = "earlier"
         compared = [result for result, _ in map(differ.diff, results, snapshots)]
         assert [result.used_prefetch for result in compared] == [True, False, True]
         return compared

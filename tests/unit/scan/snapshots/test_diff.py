@@ -67,7 +67,7 @@ def diff(scan: Scan, stored: ResourceSnapshot | None = STORED, **options: Any) -
     return result
 
 
-def change_deployment(**fields: Any) -> ResourceSnapshot:
+def change_deploy(**fields: Any) -> ResourceSnapshot:
     assert STORED.deployment
     return STORED.model_copy(update={"deployment": STORED.deployment.model_copy(update=fields)})
 
@@ -123,10 +123,10 @@ def test_deleted_resource_keeps_its_snapshot_only_in_a_failed_stack(failure: Any
             1,
             {"differences": (Difference(path=("A",), expected_from=ExpectedFrom.CAPTURE),)},
             {},
-            change_deployment(schema_date=date.min),
+            change_deploy(schema_date=date.min),
             True,
         ),
-        (1, {}, {}, change_deployment(schema_date=date.min), False),
+        (1, {}, {}, change_deploy(schema_date=date.min), False),
     ],
 )
 def test_doubtful_read_is_repeated(
@@ -176,8 +176,8 @@ def test_check_of_the_code_is_stored() -> None:
 @pytest.mark.parametrize(
     ("code_hash", "stored", "is_reported", "policy", "is_watched"),
     [
-        ("a", change_deployment(undeclared_values={"CodeSha256": "a"}), False, None, True),
-        ("b", change_deployment(undeclared_values={"CodeSha256": "a"}), False, IGNORE, False),
+        ("a", change_deploy(undeclared_values={"CodeSha256": "a"}), False, None, True),
+        ("b", change_deploy(undeclared_values={"CodeSha256": "a"}), False, IGNORE, False),
         ("b", None, True, None, True),
         ("b", None, True, IGNORE, False),
         ("b", None, False, None, False),
@@ -220,7 +220,7 @@ def test_earlier_snapshot_is_kept_if_the_template_may_not_be_applied(
         ({}, {}, STORED, False),
         ({}, {}, None, False),
         ({"origin": StateOrigin(etag="2")}, {}, STORED, True),
-        ({"deployment_started_at": ""}, {}, STORED, None),
+        ({"deploy_started_at": ""}, {}, STORED, None),
         ({"failed_operation": replace(FAILURE, is_update=True)}, {}, STORED, None),
         ({}, {"history": None}, STORED, None),
         ({}, {"events": None}, STORED, None),
@@ -231,7 +231,7 @@ def test_side_effects_need_a_finished_deploy_and_both_histories(
 ) -> None:
     separate = Mock(side_effect=lambda result, *_, **__: SeparatedSideEffects(result))
     monkeypatch.setattr("driftwarden.scan.snapshots.diff.SideEffectFilter.separate", separate)
-    scan = Scan({}, {"Setting": 1}, **{"deployment_started_at": NOW, **state})
+    scan = Scan({}, {"Setting": 1}, **{"deploy_started_at": NOW, **state})
     result, _ = diff(scan, stored, **{"history": Mock(), "events": Mock(), **options})
     assert result.resource.outcome is Outcome.CLEAN
     assert (separate.call_args and separate.call_args.kwargs["was_deployed"]) is was_deployed
@@ -272,7 +272,7 @@ def test_hash_of_a_value_that_was_not_read_is_kept() -> None:
 def test_pending_side_effect_survives_a_new_read_format() -> None:
     change = OpenFinding(path=("Setting",), hashes=())
     effects = SideEffects(since=NOW, seen_at=NOW, operations=(), changes=(change,))
-    stored = change_deployment(read_formats={"Setting": 9})
+    stored = change_deploy(read_formats={"Setting": 9})
     scan = Scan({}, {"Setting": 2})
     assert not diff(scan, stored).result.differences
     assert diff(scan, stored.model_copy(update={"side_effects": effects})).result.differences

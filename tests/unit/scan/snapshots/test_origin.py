@@ -1,4 +1,4 @@
-"""The rule for a change's origin, and the evidence that a changed template gives about omitted values."""
+"""The rule for a change's origin, and the signal that a changed template gives about omitted values."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.model import Provenance
-from driftwarden.scan.snapshots.origin import ChangedValue, DeployEvidence, OriginKind, find_origin
+from driftwarden.scan.snapshots.origin import ChangedValue, DeploySignal, OriginKind, find_origin
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 
@@ -33,17 +33,17 @@ POLICY_OFF = {"BlockPublicPolicy": False, "RestrictPublicBuckets": False}
 both_sources = pytest.mark.parametrize("source", SOURCES)
 
 
-@pytest.mark.parametrize("evidence", DeployEvidence)
-def test_only_proof_explains_an_open_finding_or_a_critical_value(evidence: DeployEvidence) -> None:
-    (expected,) = (kinds for names, kinds in ORIGINS.items() if evidence.name in names.split())
+@pytest.mark.parametrize("signal", DeploySignal)
+def test_only_proof_explains_an_open_finding_or_a_critical_value(signal: DeploySignal) -> None:
+    (expected,) = (kinds for names, kinds in ORIGINS.items() if signal.name in names.split())
     changes = (
         ChangedValue(is_critical=lambda: False),
         ChangedValue(is_critical=lambda: False, is_reported=True),
         ChangedValue(is_critical=lambda: True),
     )
-    origins = [find_origin(change, evidence) for change in changes]
+    origins = [find_origin(change, signal) for change in changes]
     assert tuple(origin.kind for origin in origins) == expected
-    assert all(origin.reason.startswith(evidence.description) for origin in origins)
+    assert all(origin.reason.startswith(signal.description) for origin in origins)
 
 
 def watch(source: str, kind: str, declared: Any, live: Any) -> WatchedResource:
@@ -135,7 +135,7 @@ def test_field_that_is_removed_from_one_list_element_has_proof() -> None:
     assert task.scan() == []
     assert task.snapshot
     assert [entry.reason for entry in task.snapshot.origins] == [
-        f"{DeployEvidence.IMPLIED_BY_TEMPLATE.description}."
+        f"{DeploySignal.IMPLIED_BY_TEMPLATE.description}."
     ]
 
 

@@ -1,4 +1,4 @@
-"""Whether a changed value alerts, for each evidence of a deploy, kind of value and severity."""
+"""Whether a changed value alerts, for each signal of a deploy, kind of value and severity."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ ADOPTED = {
     "rolled-back deploy": {"hidden"},
     "another stack's deploy": set(),
 }
-"""The values that each evidence explains, if they change before the next scan. All others alert."""
+"""The values that each signal explains, if they change before the next scan. All others alert."""
 
 
 class Shop:
@@ -99,26 +99,26 @@ class Shop:
         monkeypatch.setenv("CONTROL_BUCKET", "control")
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
         self._account = MemoryAccount(monkeypatch)
-        self._account.denies_lookups = True  # Otherwise event history, and not the evidence, would decide.
+        self._account.denies_lookups = True  # Otherwise event history, and not the signal, would decide.
         self._value = value
         self._account.deploy("Shop", It=(value.resource_type, "it", value.before))
         self._deploy(value.before)
         assert self.scan() == []
 
-    def run(self, evidence: str) -> None:
-        if evidence == "deploy":
+    def run(self, signal: str) -> None:
+        if signal == "deploy":
             self._deploy(self._value.after)
-        elif evidence == "failed deploy":
+        elif signal == "failed deploy":
             stack = self._deploy(self._value.after)
             stack.add_event("It", self._value.after)
             stack.set_status("UPDATE_FAILED")
-        elif evidence == "failed deletion":
+        elif signal == "failed deletion":
             stack = self._account.api.stacks["Shop"]
             stack.set_status("DELETE_FAILED")
             stack.rows["It"] |= {"ResourceStatus": "DELETE_FAILED", "LastUpdatedTimestamp": datetime.now(UTC)}
-        elif evidence == "rolled-back deploy":
+        elif signal == "rolled-back deploy":
             self._deploy(self._value.before).set_status("UPDATE_ROLLBACK_COMPLETE")
-        elif evidence == "another stack's deploy":
+        elif signal == "another stack's deploy":
             self._account.deploy("Team", Jobs=build_queue("jobs"))
 
     def override(self, *entries: str) -> None:
@@ -167,12 +167,12 @@ def check_alert(shop: Shop, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", VALUES)
-@pytest.mark.parametrize("evidence", ADOPTED)
-def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, evidence: str, name: str) -> None:
+@pytest.mark.parametrize("signal", ADOPTED)
+def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, signal: str, name: str) -> None:
     shop = Shop(monkeypatch, VALUES[name])
-    shop.run(evidence)
+    shop.run(signal)
     shop.change()
-    if name in ADOPTED[evidence]:
+    if name in ADOPTED[signal]:
         assert (shop.scan(), shop.scan(), shop.is_drifted) == ([], [], False)
     else:
         check_alert(shop, name)
@@ -182,13 +182,13 @@ CRITICAL, LOW = 'level = "critical"', 'level = "low"'
 
 
 @pytest.mark.parametrize("name", ["omitted", "hidden"])
-@pytest.mark.parametrize("evidence", ["deploy", "failed deploy"])
+@pytest.mark.parametrize("signal", ["deploy", "failed deploy"])
 def test_value_that_the_rule_file_makes_critical_alerts(
-    monkeypatch: pytest.MonkeyPatch, evidence: str, name: str
+    monkeypatch: pytest.MonkeyPatch, signal: str, name: str
 ) -> None:
     shop = Shop(monkeypatch, VALUES[name])
     shop.override(CRITICAL)
-    shop.run(evidence)
+    shop.run(signal)
     shop.change()
     assert shop.run_drift() == 1
     assert (shop.scan(), shop.scan(), shop.is_drifted) == (["critical"], [], True)
@@ -220,24 +220,24 @@ def test_any_matching_critical_entry_prevents_adoption(
 
 
 @pytest.mark.parametrize("name", VALUES)
-@pytest.mark.parametrize("evidence", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
+@pytest.mark.parametrize("signal", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
 def test_change_between_two_later_scans_alerts(
-    monkeypatch: pytest.MonkeyPatch, evidence: str, name: str
+    monkeypatch: pytest.MonkeyPatch, signal: str, name: str
 ) -> None:
     shop = Shop(monkeypatch, VALUES[name])
-    shop.run(evidence)
+    shop.run(signal)
     assert shop.scan() == []
     shop.change()
     check_alert(shop, name)
 
 
 @pytest.mark.parametrize("name", VALUES)
-@pytest.mark.parametrize("evidence", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
-def test_open_finding_stays_open(monkeypatch: pytest.MonkeyPatch, evidence: str, name: str) -> None:
+@pytest.mark.parametrize("signal", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
+def test_open_finding_stays_open(monkeypatch: pytest.MonkeyPatch, signal: str, name: str) -> None:
     shop = Shop(monkeypatch, VALUES[name])
     shop.change()
     assert shop.scan()
-    shop.run(evidence)
+    shop.run(signal)
     shop.change()
     for _ in range(2):
         assert (shop.scan(), shop.is_drifted) == ([], True)
@@ -252,8 +252,8 @@ def test_edit_in_a_failed_stack_stays_open_after_the_repair(
     shop.scan()
     shop.change()
     assert shop.scan()
-    for evidence in ("failed deploy", "deploy"):
-        shop.run(evidence)
+    for signal in ("failed deploy", "deploy"):
+        shop.run(signal)
         shop.change()
         assert (shop.scan(), shop.is_drifted) == ([], True)
 

@@ -414,10 +414,10 @@ class TestUpgrade:
         """Make the snapshot one of a release that had none of these fields and formats."""
         assert resource.snapshot
         assert resource.snapshot.deployment
-        deployment = resource.snapshot.deployment.model_copy(
+        deployed = resource.snapshot.deployment.model_copy(
             update={"undeclared_values": {}, "read_formats": {}}
         )
-        resource.snapshot = resource.snapshot.model_copy(update={"deployment": deployment})
+        resource.snapshot = resource.snapshot.model_copy(update={"deployment": deployed})
 
     @both_sources
     @pytest.mark.parametrize("is_deployed", [False, True])

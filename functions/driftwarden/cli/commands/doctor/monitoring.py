@@ -18,8 +18,8 @@ from driftwarden.core.deployment_outputs import (
     CHAT_OUTPUT,
     URGENT_OUTPUT,
 )
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.formatting.names import format_count, join_names
-from driftwarden.core.installation import advise_change
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix, is_confirmed, iter_subscriptions
 from driftwarden.reports.storage.s3 import AWS_ERRORS

@@ -18,10 +18,10 @@ from driftwarden.cli.commands.doctor.stacks import check_sources, check_unwatche
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import ConfigurationError, CredentialsError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.installation import advise_change
 from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.resources.schema.store import get_schema_date
 

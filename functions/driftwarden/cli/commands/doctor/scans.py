@@ -10,10 +10,10 @@ from typing import Final
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
 from driftwarden.cli.commands.doctor.check import Check, build_failure
 from driftwarden.core.advice import format_stack_command
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.installation import advise_change
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget

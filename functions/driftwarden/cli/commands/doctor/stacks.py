@@ -12,10 +12,10 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.check import Check, catch_errors
+from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
-from driftwarden.core.installation import advise_change
 from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget

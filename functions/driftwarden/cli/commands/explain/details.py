@@ -12,7 +12,7 @@ from driftwarden.core.formatting.timestamps import get_current_time
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.description import Entry, FindingDetails, describe_edits
+from driftwarden.reports.description import Entry, FindingView, describe_edits
 from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.scan.explanation import Explanation
@@ -63,7 +63,7 @@ class ResourceDetails:
         now = get_current_time()
         converted = []
         for finding in findings:
-            details = FindingDetails.from_finding(finding, self.resource)
+            details = FindingView.from_finding(finding, self.resource)
             stored = tracked.get(details.path)
             author = authors.get(details.path)
             if author and stored and stored.attribution.author == author:

@@ -30,7 +30,7 @@ from driftwarden.reports.stack_commands import Offer, StackCommands
 from driftwarden.reports.text import format_entry, format_omitted, format_report
 from driftwarden.scan.decisions import ORIGIN_FILE
 from driftwarden.scan.explanation import Explanation
-from driftwarden.scan.snapshots.origin import DeployEvidence
+from driftwarden.scan.snapshots.origin import DeploySignal
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
 
@@ -139,7 +139,7 @@ def _format_all_steps(
 def _list_origins(details: ResourceDetails) -> list[Explanation]:
     """List why a deploy explains a changed value, or does not. The values of a first scan are too many."""
     origins = [row for row in details.decisions if row.defined_in == ORIGIN_FILE]
-    first_read = DeployEvidence.FIRST_READ.description
+    first_read = DeploySignal.FIRST_READ.description
     return [row for row in origins if row.verdict is Verdict.DIFFERS or not row.rule.startswith(first_read)]
 
 

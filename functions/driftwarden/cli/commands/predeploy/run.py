@@ -24,7 +24,7 @@ from driftwarden.core.model import StackState
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.predeploy.assembly import STACK_NAME, read_assembly, read_template_file, select_new_stacks
 from driftwarden.predeploy.change_sets import read_change_set
-from driftwarden.predeploy.check import check_deployment
+from driftwarden.predeploy.check import check_deploy
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.report import StackPrediction, compute_exit_code
@@ -110,7 +110,7 @@ def _check_deployed(
     rules = load_ignore_rules(session)
     bucket = find_reports_bucket(session)
     with session.out.show_progress("reading") as progress:
-        checked = check_deployment(
+        checked = check_deploy(
             roots,
             states,
             session.store,

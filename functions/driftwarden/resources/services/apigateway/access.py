@@ -15,8 +15,8 @@ from driftwarden.resources.services.apigateway.shared import (
     require_deployment,
 )
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -16,9 +16,7 @@ from driftwarden.resources.services.apigateway.integration import (
     to_captured_integration,
     to_captured_responses,
 )
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     CDKD_PROVIDER,
     ERROR_MESSAGE,
     RECORDED,
@@ -26,6 +24,8 @@ from driftwarden.resources.spec.evidence import (
     TEMPLATE_REFERENCE,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.dependencies import only_with
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call

@@ -7,9 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.resources.services.apigateway.method_overrides import (
-    METHOD_OVERRIDES,
-)
+from driftwarden.resources.services.apigateway.method_overrides import METHOD_OVERRIDES
 from driftwarden.resources.services.apigateway.method_settings import (
     read_method_settings,
     serialize_method_settings,
@@ -22,14 +20,8 @@ from driftwarden.resources.services.apigateway.shared import (
 )
 from driftwarden.resources.spec.attached_values import build_web_acl_field
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.converters import (
-    capitalize_keys,
-    pick,
-    tag_list,
-    tag_map,
-    to_request_value,
-)
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.converters import capitalize_keys, pick, tag_list, tag_map, to_request_value
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

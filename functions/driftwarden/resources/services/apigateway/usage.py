@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.model import Properties
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import Dependency, get_number
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType

@@ -18,18 +18,11 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     require_deployment,
 )
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
-from driftwarden.resources.spec.evidence import (
-    ERROR_MESSAGE,
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-)
-from driftwarden.resources.spec.iam_actions import (
-    LOG_DELIVERY,
-)
+from driftwarden.resources.spec.iam_actions import LOG_DELIVERY
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call

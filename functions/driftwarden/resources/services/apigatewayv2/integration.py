@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.apigatewayv2 import shared
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import CDKD_PROVIDER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, read_only_if
 from driftwarden.resources.spec.reads import Call

@@ -13,8 +13,8 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     clear_extra_keys,
     require_deployment,
 )
+from driftwarden.resources.spec.citations import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if

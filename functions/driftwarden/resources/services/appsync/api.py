@@ -20,16 +20,10 @@ from driftwarden.resources.spec.children import (
     join_properties,
     list_call,
 )
+from driftwarden.resources.spec.citations import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import (
-    capitalize_keys,
-    number,
-    tag_list,
-    tag_map,
-    to_camel_case,
-)
+from driftwarden.resources.spec.converters import capitalize_keys, number, tag_list, tag_map, to_camel_case
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop

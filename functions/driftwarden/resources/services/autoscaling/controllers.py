@@ -8,8 +8,8 @@ from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if, get_setting
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import (

@@ -21,16 +21,16 @@ from driftwarden.resources.services.autoscaling.controllers import (
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.dependencies import Dependency, follows, get_number, mutually_exclusive
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     CDKD_READER,
     RECORDED,
     SCHEMA_DESCRIPTION,
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
+from driftwarden.resources.spec.dependencies import Dependency, follows, get_number, mutually_exclusive
 from driftwarden.resources.spec.follow_ups import FollowUp
 from driftwarden.resources.spec.iam_actions import INSTANCE_LAUNCH
 from driftwarden.resources.spec.identity import LiveAttribute

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, UNDOCUMENTED
 from driftwarden.resources.spec.dependencies import (
     Dependency,
     excluded_by,
@@ -13,7 +14,6 @@ from driftwarden.resources.spec.dependencies import (
     mutually_exclusive,
     only_with,
 )
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, UNDOCUMENTED
 from driftwarden.resources.spec.responses import get_list, get_path
 
 LEGACY_CERTIFICATE_FIELDS: Final = ("Certificate", "CertificateSource")

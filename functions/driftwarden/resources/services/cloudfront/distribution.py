@@ -20,9 +20,7 @@ from driftwarden.resources.services.cloudfront.dependencies import (
     DISTRIBUTION_DEPENDENCIES,
     LEGACY_CERTIFICATE_FIELDS,
 )
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import non_empty, to_request_value
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     DOMAIN_NAMES,
     LIVE_REVERT,
     NOT_IN_RESPONSE,
@@ -30,6 +28,8 @@ from driftwarden.resources.spec.evidence import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import non_empty, to_request_value
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import CDKD_READER
 from driftwarden.resources.spec.converters import pick
-from driftwarden.resources.spec.evidence import CDKD_READER
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate

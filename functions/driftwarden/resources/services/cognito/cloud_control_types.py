@@ -12,9 +12,9 @@ from driftwarden.resources.services.cognito.dependencies import (
     get_initial_validity,
     resolve_validity_units,
 )
+from driftwarden.resources.spec.citations import BUG_REPORT, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue
-from driftwarden.resources.spec.evidence import BUG_REPORT, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.dependencies import Dependency, is_set, kept_equal, only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 

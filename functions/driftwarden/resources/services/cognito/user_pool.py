@@ -6,25 +6,15 @@ from collections.abc import Iterator
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, ResourceState
-from driftwarden.resources.services.cognito.children import (
-    USER_POOL_CHILDREN,
-)
+from driftwarden.resources.services.cognito.children import USER_POOL_CHILDREN
 from driftwarden.resources.services.cognito.dependencies import INITIAL_PASSWORD_POLICY, POOL_DEPENDENCIES
-from driftwarden.resources.services.cognito.mfa_writes import (
-    MFA_AFTER_POOL,
-    MFA_BEFORE_POOL,
-    MFA_WRITES,
-)
-from driftwarden.resources.services.cognito.pool_writes import (
-    UPDATE_POOL,
-)
+from driftwarden.resources.services.cognito.mfa_writes import MFA_AFTER_POOL, MFA_BEFORE_POOL, MFA_WRITES
+from driftwarden.resources.services.cognito.pool_writes import UPDATE_POOL
 from driftwarden.resources.spec.attached_values import attached_by, build_web_acl_call, build_web_acl_field
-from driftwarden.resources.spec.children import (
-    ParentType,
-)
+from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_map
-from driftwarden.resources.spec.evidence import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.iam_actions import KEY_GRANT, KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -11,16 +11,14 @@ from driftwarden.resources.services.dynamodb.declared_replica import (
     watch_local_setting,
 )
 from driftwarden.resources.services.dynamodb.global_capacity import list_suspended_scaling
-from driftwarden.resources.services.dynamodb.global_reader import (
-    read_global_table,
-)
+from driftwarden.resources.services.dynamodb.global_reader import read_global_table
 from driftwarden.resources.services.dynamodb.warm_throughput import (
     resolve_index_warm_throughput,
     resolve_warm_throughput,
 )
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import BUG_REPORT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.evidence import BUG_REPORT, NOT_IN_RESPONSE, RECORDED, TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.reads import Call

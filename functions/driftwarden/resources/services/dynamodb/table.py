@@ -21,17 +21,10 @@ from driftwarden.resources.services.dynamodb.warm_throughput import (
 )
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, number, pick, tag_list
-from driftwarden.resources.spec.evidence import (
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TERRAFORM,
-    UNDOCUMENTED,
-)
-from driftwarden.resources.spec.iam_actions import (
-    KEY_GRANT,
-)
+from driftwarden.resources.spec.iam_actions import KEY_GRANT
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate

@@ -6,10 +6,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.supplement import build_object_reader

@@ -10,9 +10,9 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.attached_values import attached_by
+from driftwarden.resources.spec.citations import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import tag_list
-from driftwarden.resources.spec.evidence import CDKD_READER, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

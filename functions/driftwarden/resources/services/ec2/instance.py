@@ -10,10 +10,10 @@ from driftwarden.resources.services.applicationautoscaling import match_resource
 from driftwarden.resources.services.ec2 import instance_parts as parts
 from driftwarden.resources.services.ec2.common import TAGS
 from driftwarden.resources.spec.attached_values import attached_by
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import follows
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate

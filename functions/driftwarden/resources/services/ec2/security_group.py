@@ -26,9 +26,9 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     split_by_peer,
 )
 from driftwarden.resources.services.ec2.sibling_rules import build_sibling_rule_finder
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import non_empty, tag_list
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource, LiveAttribute, Pattern
 from driftwarden.resources.spec.networks import ANYWHERE_CIDRS, normalize_ip_protocol
 from driftwarden.resources.spec.prop import Prop

@@ -10,10 +10,10 @@ from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.vpc_children import VPC_CHILDREN
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_attached
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead

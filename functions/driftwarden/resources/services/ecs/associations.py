@@ -1,7 +1,7 @@
 """Amazon ECS: the types that Cloud Control reads."""
 
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 

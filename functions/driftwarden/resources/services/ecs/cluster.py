@@ -16,17 +16,12 @@ from driftwarden.resources.spec.children import (
     ParentType,
     list_call,
 )
+from driftwarden.resources.spec.citations import SCHEMA_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list
-from driftwarden.resources.spec.evidence import SCHEMA_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import (
-    OwnedElementsFinder,
-    SiblingLookup,
-    list_or_empty,
-    refers_to,
-)
+from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, UNDOCUMENTED
 from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, UNDOCUMENTED
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import list_or_empty
 

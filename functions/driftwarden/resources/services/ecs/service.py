@@ -17,10 +17,7 @@ from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.ecs import dependencies, requests
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.blue_green import is_other_group_of_pair
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if, accept_new_default, get_setting
-from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     BUG_REPORT,
     LIVE_REVERT,
     RECORDED,
@@ -28,6 +25,9 @@ from driftwarden.resources.spec.evidence import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if, accept_new_default, get_setting
+from driftwarden.resources.spec.converters import capitalize_keys, tag_list, wrap_in
 from driftwarden.resources.spec.follow_ups import FollowUp, get_text
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.logged_values import LoggedValue

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
+from driftwarden.resources.spec.citations import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -16,7 +17,6 @@ from driftwarden.resources.spec.converters import (
     rename_fields,
     tag_list,
 )
-from driftwarden.resources.spec.evidence import TERRAFORM, UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call

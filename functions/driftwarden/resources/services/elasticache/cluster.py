@@ -8,15 +8,10 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.rds.modify import check_no_pending_changes
 from driftwarden.resources.spec.attached_values import attached_by
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
-from driftwarden.resources.spec.evidence import (
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
-)
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group

@@ -7,18 +7,15 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.applicationautoscaling import match_resource_id, scaled_by
-from driftwarden.resources.services.elasticache.cluster import (
-    REBOOT,
-    get_pending_log_delivery,
-)
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.services.elasticache.cluster import REBOOT, get_pending_log_delivery
+from driftwarden.resources.spec.citations import (
     BUG_REPORT,
     LIVE_REVERT,
     RECORDED,
     SCHEMA_DESCRIPTION,
     TEMPLATE_REFERENCE,
 )
+from driftwarden.resources.spec.controllers import ControlledValue, accept_if
 from driftwarden.resources.spec.pending import PendingValues, build_list_change, list_modified_fields
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.reads import Call

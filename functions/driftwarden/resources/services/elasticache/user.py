@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.resources.spec.evidence import (
-    RECORDED,
-)
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.pending import PendingValues, build_list_change
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

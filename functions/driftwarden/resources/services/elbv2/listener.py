@@ -17,10 +17,10 @@ from driftwarden.resources.services.elbv2.listener_writes import (
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.blue_green import resolve_forward_action, serves_same_targets
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import BUG_REPORT, LIVE_DEFAULT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import map_items, pick, tag_list
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import BUG_REPORT, LIVE_DEFAULT, RECORDED, TERRAFORM
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty

@@ -11,10 +11,10 @@ from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.services.elbv2.children import LOAD_BALANCER_CHILDREN
 from driftwarden.resources.spec.attached_values import build_web_acl_call, build_web_acl_field
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import pick, pluck, tag_list
 from driftwarden.resources.spec.dependencies import follows
-from driftwarden.resources.spec.evidence import BUG_REPORT, CDKD_READER, RECORDED
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate

@@ -9,10 +9,10 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.services.elbv2 import common
 from driftwarden.resources.spec.blue_green import find_target_group_pairs
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import omit_field, pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, get_number
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate

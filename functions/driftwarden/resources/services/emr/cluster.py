@@ -17,15 +17,15 @@ from driftwarden.resources.services.emr.instances import (
     read_undeclared_settings,
     uses_fleets,
 )
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.converters import drop_empty_result, map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     BUG_REPORT,
     NOT_IN_RESPONSE,
     SCHEMA_DESCRIPTION,
     TERRAFORM,
     UNDOCUMENTED,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import drop_empty_result, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call

@@ -9,24 +9,11 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.events.rule import NOT_FOUND_CODES
 from driftwarden.resources.spec.attached_policies import parse_statements
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType, Removal, list_call
+from driftwarden.resources.spec.citations import CDKD_READER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.controllers import ControlledValue, is_undeclared
-from driftwarden.resources.spec.converters import (
-    json_document,
-    non_empty,
-    pick,
-    tag_list,
-    wrap_in,
-)
+from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list, wrap_in
 from driftwarden.resources.spec.dependencies import mutually_exclusive
-from driftwarden.resources.spec.evidence import (
-    CDKD_READER,
-    LIVE_REVERT,
-    RECORDED,
-    TEMPLATE_REFERENCE,
-)
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
+from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path

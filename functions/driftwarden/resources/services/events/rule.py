@@ -8,6 +8,7 @@ from typing import Any
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.citations import SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
@@ -17,9 +18,6 @@ from driftwarden.resources.spec.converters import (
     map_items,
     rename_fields,
     tag_list,
-)
-from driftwarden.resources.spec.evidence import (
-    SCHEMA_DESCRIPTION,
 )
 from driftwarden.resources.spec.identity import DeployedResource, id_after
 from driftwarden.resources.spec.logged_values import LoggedValue

@@ -12,10 +12,10 @@ from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
 from driftwarden.resources.spec.converters import omit_field, pick_with_defaults, tag_map
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call

@@ -8,6 +8,13 @@ from typing import Any
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.glue.tags import NOT_FOUND, build_tag_calls, get_name
+from driftwarden.resources.spec.citations import (
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+)
 from driftwarden.resources.spec.converters import (
     Converter,
     convert_fields,
@@ -16,13 +23,6 @@ from driftwarden.resources.spec.converters import (
     pick_with_defaults,
     rename_fields,
     tag_list,
-)
-from driftwarden.resources.spec.evidence import (
-    LIVE_DEFAULT,
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
 )
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead

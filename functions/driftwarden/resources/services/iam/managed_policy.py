@@ -7,9 +7,9 @@ from typing import Final
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.resources.services.iam.common import NOT_FOUND, PRINCIPAL_NAME, build_list_call
 from driftwarden.resources.services.iam.siblings import build_attachment_finder
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
-from driftwarden.resources.spec.evidence import RECORDED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call

@@ -22,9 +22,9 @@ from driftwarden.resources.services.iam.siblings import (
 )
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, pluck, tag_list
-from driftwarden.resources.spec.evidence import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects

@@ -7,8 +7,8 @@ from typing import Any
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.services.lambda_.dependencies import ALIAS_DEPENDENCIES
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if, get_setting
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_list, get_path

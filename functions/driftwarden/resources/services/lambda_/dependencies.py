@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from driftwarden.core.model import Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE
 from driftwarden.resources.spec.dependencies import Dependency, only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.responses import get_list
 
 FUNCTION_DEPENDENCIES: Final = (

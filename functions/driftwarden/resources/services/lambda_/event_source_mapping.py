@@ -6,10 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties
-from driftwarden.resources.spec.comparison import ComparisonKind
-from driftwarden.resources.spec.converters import chain, convert_fields, rename_fields, tag_list, tag_map
-from driftwarden.resources.spec.dependencies import Dependency, get_number
-from driftwarden.resources.spec.evidence import (
+from driftwarden.resources.spec.citations import (
     LIVE_DEFAULT,
     LIVE_REVERT,
     RECORDED,
@@ -17,9 +14,10 @@ from driftwarden.resources.spec.evidence import (
     TEMPLATE_REFERENCE,
     TERRAFORM,
 )
-from driftwarden.resources.spec.iam_actions import (
-    KEY_USE,
-)
+from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.converters import chain, convert_fields, rename_fields, tag_list, tag_map
+from driftwarden.resources.spec.dependencies import Dependency, get_number
+from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call, ErrorField

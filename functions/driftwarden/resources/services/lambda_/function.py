@@ -18,6 +18,14 @@ from driftwarden.resources.services.lambda_.children import FUNCTION_CHILDREN, L
 from driftwarden.resources.services.lambda_.dependencies import FUNCTION_DEPENDENCIES
 from driftwarden.resources.spec.attached_policies import parse_statements
 from driftwarden.resources.spec.children import Child, ChildRead, ParentType, list_call
+from driftwarden.resources.spec.citations import (
+    LIVE_DEFAULT,
+    LIVE_REVERT,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TEMPLATE_REFERENCE,
+    UNDOCUMENTED,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
@@ -30,14 +38,6 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     tag_map,
     wrap_in,
-)
-from driftwarden.resources.spec.evidence import (
-    LIVE_DEFAULT,
-    LIVE_REVERT,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TEMPLATE_REFERENCE,
-    UNDOCUMENTED,
 )
 from driftwarden.resources.spec.iam_actions import KEY_GRANT, VPC_LOOKUPS
 from driftwarden.resources.spec.logged_values import LoggedValue

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.resources.spec.citations import TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import pick_with_defaults
-from driftwarden.resources.spec.evidence import TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead

@@ -11,9 +11,9 @@ from driftwarden.resources.services.rds import common, global_cluster, maintenan
 from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
-from driftwarden.resources.spec.evidence import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group, declares_any

@@ -7,9 +7,9 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec import tagging_api
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
+from driftwarden.resources.spec.citations import TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
-from driftwarden.resources.spec.evidence import TERRAFORM
 from driftwarden.resources.spec.pending import build_list_change
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.reads import Call

@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.resources.spec.citations import ERROR_MESSAGE
 from driftwarden.resources.spec.dependencies import Dependency, get_number, only_with
-from driftwarden.resources.spec.evidence import ERROR_MESSAGE
 from driftwarden.resources.spec.protocols import ResourceUpdate
 
 _GP3_THRESHOLDS: Final = {"oracle": 200, "sqlserver": 0}

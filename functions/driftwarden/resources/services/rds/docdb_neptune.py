@@ -9,9 +9,9 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.services.rds.watched import build_cluster_fields
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.controllers import accept_if
 from driftwarden.resources.spec.converters import pluck, tag_list
-from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tag_batch

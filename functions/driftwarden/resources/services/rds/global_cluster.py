@@ -6,11 +6,9 @@ import re
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
-from driftwarden.resources.services.rds.cluster_members import (
-    refers_to_cluster,
-)
+from driftwarden.resources.services.rds.cluster_members import refers_to_cluster
+from driftwarden.resources.spec.citations import BUG_REPORT, UNDOCUMENTED
 from driftwarden.resources.spec.controllers import ControlledValue, accept_if
-from driftwarden.resources.spec.evidence import BUG_REPORT, UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.versions import is_automatic_upgrade

@@ -12,12 +12,16 @@ from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.resources.services.rds import cluster_members, common, maintenance, modify, watched
 from driftwarden.resources.services.rds.dependencies import INSTANCE_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
-from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.controllers import (
-    accept_if,
-    accept_new_default,
-    get_setting,
+from driftwarden.resources.spec.citations import (
+    BUG_REPORT,
+    RECORDED,
+    SCHEMA_DEFAULT,
+    TEMPLATE_REFERENCE,
+    TERRAFORM,
+    UNDOCUMENTED,
 )
+from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.controllers import accept_if, accept_new_default, get_setting
 from driftwarden.resources.spec.converters import (
     drop_empty_result,
     map_items,
@@ -28,14 +32,6 @@ from driftwarden.resources.spec.converters import (
     pluck,
     tag_list,
     wrap_in,
-)
-from driftwarden.resources.spec.evidence import (
-    BUG_REPORT,
-    RECORDED,
-    SCHEMA_DEFAULT,
-    TEMPLATE_REFERENCE,
-    TERRAFORM,
-    UNDOCUMENTED,
 )
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields

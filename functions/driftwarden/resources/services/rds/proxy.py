@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.common import build_tag_writes, build_tags_call
+from driftwarden.resources.spec.citations import LIVE_DEFAULT
 from driftwarden.resources.spec.converters import pluck, tag_list
-from driftwarden.resources.spec.evidence import LIVE_DEFAULT
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects

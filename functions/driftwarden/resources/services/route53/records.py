@@ -17,9 +17,9 @@ from driftwarden.resources.services.route53.record_requests import (
 )
 from driftwarden.resources.services.route53.zone import ZONE_NOT_FOUND
 from driftwarden.resources.spec.batch import BatchRead
+from driftwarden.resources.spec.citations import BUG_REPORT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import excluded_by
-from driftwarden.resources.spec.evidence import BUG_REPORT, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate

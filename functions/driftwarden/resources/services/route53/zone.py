@@ -9,13 +9,9 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.route53.children import HOSTED_ZONE_CHILDREN
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import DOMAIN_NAMES, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
-from driftwarden.resources.spec.evidence import (
-    DOMAIN_NAMES,
-    RECORDED,
-    TEMPLATE_REFERENCE,
-)
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call

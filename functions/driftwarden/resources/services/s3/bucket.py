@@ -19,6 +19,13 @@ from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import (
+    BUG_REPORT,
+    CDKD_READER,
+    RECORDED,
+    SCHEMA_DESCRIPTION,
+    TERRAFORM,
+)
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import accept_if, is_undeclared
 from driftwarden.resources.spec.converters import (
@@ -29,13 +36,6 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     wrap_in,
     wrap_items,
-)
-from driftwarden.resources.spec.evidence import (
-    BUG_REPORT,
-    CDKD_READER,
-    RECORDED,
-    SCHEMA_DESCRIPTION,
-    TERRAFORM,
 )
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from driftwarden.resources.spec.citations import UNDOCUMENTED
 from driftwarden.resources.spec.converters import ConvertFunction, pick
-from driftwarden.resources.spec.evidence import UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write

@@ -7,13 +7,9 @@ from dataclasses import replace
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.sns.children import PENDING
 from driftwarden.resources.services.sns.topic import NOT_FOUND
-from driftwarden.resources.spec.converters import (
-    flag,
-    json_document,
-    non_empty,
-)
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.converters import flag, json_document, non_empty
 from driftwarden.resources.spec.dependencies import only_with
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call

@@ -11,8 +11,8 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.sns.children import CHATBOT_ENDPOINT, TOPIC_CHILDREN
 from driftwarden.resources.spec.children import ParentType
+from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
-from driftwarden.resources.spec.evidence import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if

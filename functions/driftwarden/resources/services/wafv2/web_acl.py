@@ -15,10 +15,10 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import ChildCollection, DeclaredBy, ParentType
+from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import rename_fields, tag_list
 from driftwarden.resources.spec.dependencies import mutually_exclusive
-from driftwarden.resources.spec.evidence import RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead

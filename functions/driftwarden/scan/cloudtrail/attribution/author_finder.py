@@ -152,18 +152,18 @@ class AuthorFinder:
         if not preceding or preceding == finding.expected:
             return None
         if previous is None:
-            return parse_optional_timestamp(_get_deployment_time(self.state))
+            return parse_optional_timestamp(_get_deploy_time(self.state))
         release = previous.attribution.who
         if release is None or previous.live_hash == hash_shown_value(preceding):
             return None
         try:
-            return parse_timestamp(max(release.time, _get_deployment_time(self.state)))
+            return parse_timestamp(max(release.time, _get_deploy_time(self.state)))
         except ValueError:  # The release's time is missing, or was masked.
-            return parse_optional_timestamp(_get_deployment_time(self.state))
+            return parse_optional_timestamp(_get_deploy_time(self.state))
 
     def _list_callers(self, subject: _Subject, query: AuthorQuery) -> list[Writer]:
         """Return the callers in the change events, which can arrive minutes before their records."""
-        start = max(_get_search_start(self.state, query.after), _get_deployment_time(self.state))
+        start = max(_get_search_start(self.state, query.after), _get_deploy_time(self.state))
         callers = []
         for event in self.triggers.get(subject.logical_id, ()):
             resource = self.state.records.get(subject.logical_id)
@@ -334,7 +334,7 @@ class AuthorFinder:
 
     def _is_deploy(self, trail_record: TrailRecord, resource: ResourceState, path: PropertyPath) -> bool:
         """Return whether a write is part of the stack's last deploy, or of one before it."""
-        if get_field(trail_record, "eventTime") > _get_deployment_time(self.state):
+        if get_field(trail_record, "eventTime") > _get_deploy_time(self.state):
             return False
         if is_invoked_by(trail_record, "cloudformation"):
             return True
@@ -348,7 +348,7 @@ class AuthorFinder:
         """Return whether the search reaches a time without the value. An update of a stack can keep drift."""
         start = query.after
         if not start and self.state.origin.is_first_deployment:
-            start = parse_optional_timestamp(_get_deployment_time(self.state))
+            start = parse_optional_timestamp(_get_deploy_time(self.state))
         return start is not None and not has_elapsed(start, self.now, EVENT_RETENTION)
 
     def _to_writer(self, event: WriteEvent) -> Writer:
@@ -457,7 +457,7 @@ def _get_search_end(last: datetime) -> str:
     return shift_timestamp(format_timestamp(last))
 
 
-def _get_deployment_time(state: StackState) -> str:
+def _get_deploy_time(state: StackState) -> str:
     """Return when a stack was last deployed (ISO 8601), or "" if that is unknown."""
     if not state.origin.last_modified:
         return ""
@@ -468,4 +468,4 @@ def _get_search_start(state: StackState, since: datetime | None) -> str:
     """Return the earliest time of an edit that the scan at `since` did not show. None means no such scan."""
     if since:
         return format_timestamp(since - _READ_LAG)
-    return _get_deployment_time(state)
+    return _get_deploy_time(state)

@@ -1,4 +1,4 @@
-"""Finds the evidence that a deploy, or a failed one, set a value.
+"""Finds the signal that a deploy, or a failed one, set a value.
 
-`snapshots/origin.py` decides what that evidence explains.
+`snapshots/origin.py` decides what that signal explains.
 """

@@ -1,6 +1,6 @@
 """Reports the edits that cdkd's capture has absorbed.
 
-cdkd captures the live values at each deploy, with any edit that is live then. `deployment_change.py` finds
+cdkd captures the live values at each deploy, with any edit that is live then. `deploy_change.py` finds
 those paths, and keeps their earlier values in the snapshot. A scan compares with the earlier values.
 
 For example, someone changes an undeclared timeout from 30 to 60, and an unrelated deploy follows. cdkd's
@@ -19,12 +19,12 @@ from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.secrets.text.references import MASK, iter_tokens
 
 
 def restore_absorbed(
-    deployment: DeploymentSnapshot,
+    deploy: DeploySnapshot,
     paths: Sequence[PropertyPath],
     result: ResourceScanResult,
     encoder: ValueEncoder,
@@ -41,7 +41,7 @@ def restore_absorbed(
 
     template_paths = []
     for path in paths:
-        stored = get_value(deployment.undeclared_values, path)
+        stored = get_value(deploy.undeclared_values, path)
         declared = get_value(record.properties, path)
         # A forged snapshot could name any secret in a `{{resolve:...}}` token, so mask such tokens. Then put
         # the live value in place of each mask and matching hash.
@@ -65,7 +65,7 @@ def _mask_reference(leaf: Any) -> Any:
 
 def mark_absorbed(
     item: Difference,
-    deployment: DeploymentSnapshot,
+    deploy: DeploySnapshot,
     open_paths: Sequence[PropertyPath],
     first_read_at: str,
     encoder: ValueEncoder,
@@ -77,7 +77,7 @@ def mark_absorbed(
     """
     if item.kind is Kind.TEMPLATE_MISMATCH:
         item = replace(item, seen_as_drift=overlaps(item.path, open_paths))
-    if item.suppression or not overlaps(item.path, deployment.absorbed_paths):
+    if item.suppression or not overlaps(item.path, deploy.absorbed_paths):
         return item
     # Only a hash of the earlier value is left, so show the live value in that form, and allow no revert.
     if is_hashed(item.expected):

@@ -4,10 +4,10 @@ Suppose that an update raises a queue's timeout from 45 to 90, and fails before 
 template says 90, but the queue's last event and the snapshot show that 45 is no edit, and that 60 is one.
 Without either of them, a difference is reported as not compared (a gap) unless it is critical.
 
-The first scan after the failure records each difference with its evidence, in a `FailureSnapshot`. The deploy
+The first scan after the failure records each difference with its signal, in a `FailureSnapshot`. The deploy
 has ended by then, so any other difference in a later scan is an edit, unless it was pending.
 
-For CloudFormation, `failure_evidence.py` finds the evidence. cdkd names the properties that its failed update
+For CloudFormation, `failure_signals.py` finds the signal. cdkd names the properties that its failed update
 may have changed (see `scan/resource/unsettled.py`).
 """
 
@@ -30,11 +30,11 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.unsettled import find_unsettled
-from driftwarden.scan.snapshots.deploys.failure_evidence import FailureEvidenceFinder
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder, OriginKind, Strength
+from driftwarden.scan.snapshots.deploys.failure_signals import FailureSignalFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder, OriginKind, Strength
 from driftwarden.scan.snapshots.storage.document import FailureSnapshot, FailureValue, ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
-from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.text.references import MASK
 
 _UNCERTAIN: Final = (
@@ -100,14 +100,14 @@ class FailureFilter:
         explained = []
         uncertain = []
         decisions = []
-        for item, evidence in self._evidence:
-            origin = origins.find(result, [item], evidence, is_reported=overlaps(item.path, self.open_paths))
+        for item, signal in self._signals:
+            origin = origins.find(result, [item], signal, is_reported=overlaps(item.path, self.open_paths))
             if origin.kind is OriginKind.DEPLOY:
                 explained.append(item)
                 decisions.append(PathDecision(item.path, Verdict.ADOPTED, origin.reason))
             elif origin.kind is OriginKind.UNKNOWN:
                 uncertain.append(item)
-            elif evidence is not DeployEvidence.NONE:
+            elif signal is not DeploySignal.NONE:
                 decisions.append(PathDecision(item.path, Verdict.DIFFERS, origin.reason))
 
         result = replace(result, origins=tuple(decisions), is_failure_checked=True)
@@ -123,8 +123,8 @@ class FailureFilter:
             return self._earlier
 
         values = [
-            FailureValue(path=result.mask_path(item), hash=self._hash(item), evidence=evidence.name)
-            for item, evidence in self._evidence
+            FailureValue(path=result.mask_path(item), hash=self._hash(item), evidence=signal.name)
+            for item, signal in self._signals
         ]
         unread = [gap.path[:1] for gap in result.resource.gaps if gap.fixable]
         unread += [(name,) for name in apply_pending_values(result)]  # AWS changes these later.
@@ -146,33 +146,33 @@ class FailureFilter:
         differing = [value.path for value in current]
         displaced = []
         for value in earlier.values:
-            is_explained = _parse_evidence(value).strength in (Strength.PROOF, Strength.ASSUMPTION)
+            is_explained = _parse_signal(value).strength in (Strength.PROOF, Strength.ASSUMPTION)
             may_return = value.path in differing or self._is_unread(value.path)
             if is_explained and may_return and (value.path, value.hash) not in keys:
                 displaced.append(value)
         return displaced
 
     @cached_property
-    def _evidence(self) -> list[tuple[Difference, DeployEvidence]]:
-        """The evidence for each difference about which no earlier step has decided."""
+    def _signals(self) -> list[tuple[Difference, DeploySignal]]:
+        """The signal for each difference about which no earlier step has decided."""
         undecided = [item for item in self.result.differences if not (item.suppression or item.is_unverified)]
-        return [(item, self._find_evidence(item)) for item in undecided]
+        return [(item, self._find_signal(item)) for item in undecided]
 
-    def _find_evidence(self, item: Difference) -> DeployEvidence:
+    def _find_signal(self, item: Difference) -> DeploySignal:
         recorded = self._find_recorded(item)
         # Look again in a case of doubt, because the stack's events may be readable now.
-        if recorded and recorded is not DeployEvidence.FAILED_DEPLOY:
+        if recorded and recorded is not DeploySignal.FAILED_DEPLOY:
             return recorded
 
-        evidence = self._ask_source(item)
-        if recorded or evidence in (DeployEvidence.NONE, DeployEvidence.UNWANTED_RESOURCE):
-            return evidence
+        signal = self._ask_source(item)
+        if recorded or signal in (DeploySignal.NONE, DeploySignal.UNWANTED_RESOURCE):
+            return signal
         if self._is_later_scan and self._was_read_twice(item.path):
-            return DeployEvidence.CHANGED_LATER
-        return evidence
+            return DeploySignal.CHANGED_LATER
+        return signal
 
-    def _find_recorded(self, item: Difference) -> DeployEvidence | None:
-        """Return the evidence that an earlier scan found for the same value.
+    def _find_recorded(self, item: Difference) -> DeploySignal | None:
+        """Return the signal that an earlier scan found for the same value.
 
         An edit stays one after another failure. An explanation ends there, because that operation can have
         replaced the value before someone put it back.
@@ -181,21 +181,21 @@ class FailureFilter:
             return None
         path = self.result.mask_path(item)
         for value in self._earlier.values:
-            evidence = _parse_evidence(value)
-            still_applies = self._is_later_scan or evidence.strength is Strength.NONE
+            signal = _parse_signal(value)
+            still_applies = self._is_later_scan or signal.strength is Strength.NONE
             if still_applies and value.path == path and self._has_hash(item, value.hash):
-                return evidence
+                return signal
         return None
 
-    def _ask_source(self, item: Difference) -> DeployEvidence:
+    def _ask_source(self, item: Difference) -> DeploySignal:
         if self._cloudformation:
             return self._cloudformation.find(item)
         if find_unsettled(self.result.record, item.path):
-            return DeployEvidence.FAILED_DEPLOY
-        return DeployEvidence.NONE
+            return DeploySignal.FAILED_DEPLOY
+        return DeploySignal.NONE
 
     @cached_property
-    def _cloudformation(self) -> FailureEvidenceFinder | None:
+    def _cloudformation(self) -> FailureSignalFinder | None:
         state = self.scanner.state
         if state.failed_operation is None:
             return None
@@ -205,7 +205,7 @@ class FailureFilter:
         identity = identify_resource(self.result.record, state.origin)
         if not (snapshot and snapshot.deployment and snapshot.deployment.identity == identity):
             snapshot = None
-        return FailureEvidenceFinder(self.scanner, state.failed_operation, self.result, snapshot)
+        return FailureSignalFinder(self.scanner, state.failed_operation, self.result, snapshot)
 
     @property
     def _earlier(self) -> FailureSnapshot | None:
@@ -259,9 +259,9 @@ def _get_live_value(item: Difference) -> object:
     return sort_lists(to_json_value(live))
 
 
-def _parse_evidence(value: FailureValue) -> DeployEvidence:
+def _parse_signal(value: FailureValue) -> DeploySignal:
     """A later release can store a name that this one does not know."""
-    return DeployEvidence.__members__.get(value.evidence, DeployEvidence.FAILED_DEPLOY)
+    return DeploySignal.__members__.get(value.evidence, DeploySignal.FAILED_DEPLOY)
 
 
 def _remove_differences(

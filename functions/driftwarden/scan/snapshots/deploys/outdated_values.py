@@ -16,7 +16,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Kind
 from driftwarden.core.model import ABSENT, StackState
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import (
     NONE_CORRECT,
@@ -25,7 +25,7 @@ from driftwarden.scan.snapshots.values.correct_values import (
     get_nonempty_values,
     hash_unordered,
 )
-from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 _REASON: Final = "a deploy is running, and the last scan before it found this value correct"
@@ -40,8 +40,8 @@ def mark_outdated_values(
     for item in result.differences:
         if item.suppression:
             continue
-        evidence = find_earlier_value(item, result, stored, state, hash_property)
-        if origins.find(result, [item], evidence).is_deploy:
+        signal = find_earlier_value(item, result, stored, state, hash_property)
+        if origins.find(result, [item], signal).is_deploy:
             paths.append(item.path)
     return replace(result, outdated_paths=tuple(paths))
 
@@ -52,16 +52,16 @@ def find_earlier_value(
     stored: ResourceSnapshot | None,
     state: StackState,
     hash_property: Callable[[str], str] | None = None,
-) -> DeployEvidence:
+) -> DeploySignal:
     """Return proof if a live value was correct before the deploy, and the deploy has not replaced it yet."""
     if not (stored and stored.deployment) or stored.correct_values is None:
-        return DeployEvidence.NONE
+        return DeploySignal.NONE
     if not was_correct(item, result, stored.correct_values, hash_property):
-        return DeployEvidence.NONE
+        return DeploySignal.NONE
     record = state.records[result.record.logical_id]
     before = stored.deployment
     if identify_resource(record, state.origin) != before.identity:
-        return DeployEvidence.NONE
+        return DeploySignal.NONE
 
     # A rollback restores the old value. It moves `resolved_at` back to the creation of the stack.
     is_updated = False
@@ -69,8 +69,8 @@ def find_earlier_value(
         is_updated = record.resolved_at > datetime.fromisoformat(before.deployed_at)
     name = item.path[:1]
     if is_updated and hash_declaration(record, name) != before.declarations.get(str(name[0]), ""):
-        return DeployEvidence.NONE
-    return DeployEvidence.CORRECT_BEFORE
+        return DeploySignal.NONE
+    return DeploySignal.CORRECT_BEFORE
 
 
 def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:

@@ -29,10 +29,10 @@ from driftwarden.scan.resource.pending import apply_pending_values
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deploys.outdated_values import has_correct_hash, was_correct
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
-from driftwarden.scan.snapshots.values.deployments import describe_deployment
+from driftwarden.scan.snapshots.values.deploy_snapshots import describe_deploy
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
 from driftwarden.scan.snapshots.values.undeclared_values import is_outside_capture, read_undeclared_values
 from driftwarden.secrets.output.declaration_hashes import hash_value
@@ -70,7 +70,7 @@ class PendingDeploy:
             applied |= {name for name, inputs in spec.derived_from.items() if applied.intersection(inputs)}
         for name in sorted(applied):
             change = Difference(path=(name,), live=get_value(result.live, (name,)))
-            if self._is_from_deploy(result, change, DeployEvidence.PENDING_APPLIED):
+            if self._is_from_deploy(result, change, DeploySignal.PENDING_APPLIED):
                 snapshot = self._expect_live_value(snapshot, result, name)
         return snapshot
 
@@ -78,7 +78,7 @@ class PendingDeploy:
         """Report the edits among the pending differences, and suppress what an express deploy explains."""
         edits = []
         for item in result.pending_differences:
-            if not self._is_from_deploy(result, item, self._find_pending_evidence(result, item)):
+            if not self._is_from_deploy(result, item, self._find_pending_signal(result, item)):
                 edits.append(item)
 
         suppression = Suppression(
@@ -88,7 +88,7 @@ class PendingDeploy:
         )
         differences = []
         for item in result.differences:
-            if self._is_from_deploy(result, item, self._find_express_evidence(result, item)):
+            if self._is_from_deploy(result, item, self._find_express_signal(result, item)):
                 differences.append(replace(item, suppression=suppression))
             else:
                 differences.append(item)
@@ -104,40 +104,40 @@ class PendingDeploy:
                 deployed[name] = encoded
         return deployed
 
-    def _is_from_deploy(self, result: ResourceScanResult, item: Difference, evidence: DeployEvidence) -> bool:
+    def _is_from_deploy(self, result: ResourceScanResult, item: Difference, signal: DeploySignal) -> bool:
         is_reported = overlaps(item.path, self.open_paths)
-        return self.origins.find(result, [item], evidence, is_reported=is_reported).is_deploy
+        return self.origins.find(result, [item], signal, is_reported=is_reported).is_deploy
 
-    def _find_pending_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
-        """Return the evidence for a live value whose pending replacement is the expected one."""
+    def _find_pending_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
+        """Return the signal for a live value whose pending replacement is the expected one."""
         if overlaps(item.path, self.open_paths):
-            return DeployEvidence.NONE
+            return DeploySignal.NONE
         name = str(item.path[0])
         if self.stored is None or not has_correct_hash(self.stored, name) or self._was_correct(result, item):
-            return DeployEvidence.EXPECTED_IS_PENDING
+            return DeploySignal.EXPECTED_IS_PENDING
         # One deploy can have applied the live value, before another one scheduled the pending value.
         if self._may_be_deployed(result, name):
-            return DeployEvidence.PROPERTY_CHANGED
-        return DeployEvidence.NONE
+            return DeploySignal.PROPERTY_CHANGED
+        return DeploySignal.NONE
 
-    def _find_express_evidence(self, result: ResourceScanResult, item: Difference) -> DeployEvidence:
-        """Return the evidence that a value is from before an express deploy, or a step of a creation."""
+    def _find_express_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
+        """Return the signal that a value is from before an express deploy, or a step of a creation."""
         if item.suppression or not is_stabilizing(result, self.scanner):
-            return DeployEvidence.NONE
+            return DeploySignal.NONE
         if item.path[0] in apply_pending_values(result):  # It is known what the resource will have.
-            return DeployEvidence.NONE
+            return DeploySignal.NONE
         if self.stored is None or self.stored.deployment is None:
-            return DeployEvidence.STILL_CREATING
+            return DeploySignal.STILL_CREATING
         if self._was_correct(result, item):
-            return DeployEvidence.CORRECT_BEFORE
-        return DeployEvidence.NONE
+            return DeploySignal.CORRECT_BEFORE
+        return DeploySignal.NONE
 
     def _may_be_deployed(self, result: ResourceScanResult, name: str) -> bool:
         """Return whether a deploy since the last scan can have changed a property."""
         if self.stored is None or self.stored.deployment is None:
             return True
         old = self.stored.deployment
-        new = describe_deployment(self.encoder, self.scanner.state.origin, {})
+        new = describe_deploy(self.encoder, self.scanner.state.origin, {})
         is_hidden = overlaps((name,), result.resource.unknown_paths)
         if old.identity != new.identity or (is_hidden and new.is_updated_since(old)):
             return True
@@ -149,13 +149,13 @@ class PendingDeploy:
         """Return a snapshot that expects a property's live value."""
         record = self.encoder.record
         path = (name,)
-        deployment = snapshot.deployment
+        deploy = snapshot.deployment
         live = get_value(result.live, path)
-        if deployment is None:
+        if deploy is None:
             return snapshot
 
-        undeclared_values = deployment.undeclared_values
-        absorbed_paths = deployment.absorbed_paths
+        undeclared_values = deploy.undeclared_values
+        absorbed_paths = deploy.absorbed_paths
         if is_outside_capture(record, path):
             undeclared = read_undeclared_values(result, record).get(name, ABSENT)
             undeclared_values = replace_value(
@@ -164,12 +164,12 @@ class PendingDeploy:
         elif name not in record.properties:  # cdkd's capture has the earlier value, so override it.
             undeclared_values = replace_value(undeclared_values, path, self.encoder.encode_value(path, live))
             absorbed_paths = tuple(dict.fromkeys((*absorbed_paths, path)))
-        deployment = deployment.model_copy(
+        deploy = deploy.model_copy(
             update={"undeclared_values": undeclared_values, "absorbed_paths": absorbed_paths}
         )
         # Without its hash, a hidden value is recorded again.
         unresolved = {key: item for key, item in snapshot.unresolved.items() if key != hash_value(path)}
-        return snapshot.model_copy(update={"deployment": deployment, "unresolved": unresolved})
+        return snapshot.model_copy(update={"deployment": deploy, "unresolved": unresolved})
 
     def _is_live(self, result: ResourceScanResult, name: str, encoded: Any) -> bool:
         return bool(self._encode(name, get_value(result.live, (name,))) == encoded)

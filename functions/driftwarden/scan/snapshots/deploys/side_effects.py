@@ -1,7 +1,7 @@
-"""Tells the side effects of a CloudFormation deployment from edits, using CloudTrail event history.
+"""Tells the side effects of a CloudFormation deploy from edits, using CloudTrail event history.
 
 AWS derives some undeclared values from declared ones, such as a Glue job's `MaxCapacity` from its number of
-workers. A change to one is a side effect if it first appears across a deployment and nobody else wrote.
+workers. A change to one is a side effect if it first appears across a deploy and nobody else wrote.
 
 The change happened between `since`, the last scan without it, and `seen_at`, the first scan with it. We
 search that window for other writers. CloudTrail delivers events late, so a later scan checks its end again.
@@ -55,7 +55,7 @@ class SideEffectChecker:
 
         Args:
             known: The possible side effects that are still as in `stored`.
-            new: Those that only the snapshot shows, and that appeared across the last deployment.
+            new: Those that only the snapshot shows, and that appeared across the last deploy.
             stored: What an earlier scan found.
             encoder: The resource's encoder.
         """
@@ -64,7 +64,7 @@ class SideEffectChecker:
         try:
             extended = None
             if new:
-                extended = self._add_deployment(resource, stored)
+                extended = self._add_deploy(resource, stored)
             if extended:
                 changes += new
             effects = extended or stored
@@ -85,10 +85,10 @@ class SideEffectChecker:
         recorded = tuple(record_open_finding(change.path, change, encoder) for change in changes)
         return effects.model_copy(update={"changes": recorded})
 
-    def _add_deployment(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
-        """Extend the window to this scan. Return None if it does not start before the last deployment."""
+    def _add_deploy(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
+        """Extend the window to this scan. Return None if it does not start before the last deploy."""
         state = self._state
-        start = state.deployment_started_at
+        start = state.deploy_started_at
         if stored:
             since = stored.since
             earlier = stored.operations
@@ -99,5 +99,5 @@ class SideEffectChecker:
             return None
 
         end = state.origin.last_modified or start
-        operation = StackOperation(start=start, end=end, role=state.deployment_role)
+        operation = StackOperation(start=start, end=end, role=state.deploy_role)
         return SideEffects(since=since, seen_at=self._now, operations=(*earlier, operation))

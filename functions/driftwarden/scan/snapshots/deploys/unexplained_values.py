@@ -19,8 +19,8 @@ from driftwarden.core.property_paths import get_value, iter_differing_paths, ove
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison, is_filled_in
 from driftwarden.scan.snapshots.values.undeclared_values import is_declared, is_outside_capture
@@ -38,8 +38,8 @@ class EarlierValues(NamedTuple):
 class UnexplainedValueFinder:
     """Compares the undeclared values of the resource `encoder.record` from before and after a deploy."""
 
-    old: DeploymentSnapshot
-    new: DeploymentSnapshot
+    old: DeploySnapshot
+    new: DeploySnapshot
     template: TemplateChange
     open_paths: Sequence[PropertyPath]
     encoder: ValueEncoder
@@ -111,16 +111,16 @@ class UnexplainedValueFinder:
     def _is_adopted(self, path: PropertyPath) -> bool:
         """Return the decision of `find_origin` about a value in a property whose declaration changed."""
         changes = [item for item in self._changes if overlaps(item.path, [path])]
-        evidence = DeployEvidence.PROPERTY_CHANGED
+        signal = DeploySignal.PROPERTY_CHANGED
         # A deploy that writes this very path can replace the value of an open finding. If it leaves that
-        # value, `DeploymentChange` takes it out of the snapshot.
+        # value, `DeployChange` takes it out of the snapshot.
         is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
         is_reported = self._has_open_finding(path) and not is_written
         is_implied = all(self.template.implies(item, self._values_after_deploy) for item in changes)
         # A failed update leaves its template, even for a resource that it did not reach.
         if is_implied and not is_reported and self.new.may_be_updated_since(self.old):
-            evidence = DeployEvidence.IMPLIED_BY_TEMPLATE
-        return self.origins.find(self.result, changes, evidence, is_reported=is_reported).is_deploy
+            signal = DeploySignal.IMPLIED_BY_TEMPLATE
+        return self.origins.find(self.result, changes, signal, is_reported=is_reported).is_deploy
 
     @cached_property
     def _changes(self) -> list[Difference]:

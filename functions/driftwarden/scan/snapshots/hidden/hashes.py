@@ -23,7 +23,7 @@ from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.hidden.values import HiddenValue
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 from driftwarden.secrets.text.references import MASK
@@ -76,13 +76,13 @@ class HashChecker:
         """Return whether an upgrade of Driftwarden or a deploy explains why the hash differs."""
         path = value.change.path
         had_drifted = old.expected != old.last_seen
-        evidence = DeployEvidence.NONE
+        signal = DeploySignal.NONE
         if old.read_format != self._sum_read_formats(path) and not had_drifted:
-            evidence = DeployEvidence.NEWLY_READ
+            signal = DeploySignal.NEWLY_READ
         elif old.follows_update:
-            evidence = DeployEvidence.RESOURCE_UPDATED
+            signal = DeploySignal.RESOURCE_UPDATED
         is_reported = self._matches(old.last_seen, value) or overlaps(path, self.open_finding_paths)
-        return self.origins.find(result, [value.change], evidence, is_reported=is_reported).is_deploy
+        return self.origins.find(result, [value.change], signal, is_reported=is_reported).is_deploy
 
     def _record_as_expected(self, value: HiddenValue) -> HashCheck:
         path = value.change.path

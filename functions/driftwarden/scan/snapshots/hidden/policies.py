@@ -33,7 +33,7 @@ from driftwarden.core.property_paths import iter_nodes, iter_strings
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
@@ -94,10 +94,10 @@ def _build_trusted_entry(
     entry = ForeignPolicySnapshot(expected=live_hash, revision=revision)
     if old is None or old.expected == live_hash:
         return entry
-    evidence = DeployEvidence.NONE
+    signal = DeploySignal.NONE
     if old.revision not in ("", revision):
-        evidence = DeployEvidence.OWNER_DEPLOYED
-    if origins.find(result, [item], evidence).is_deploy:
+        signal = DeploySignal.OWNER_DEPLOYED
+    if origins.find(result, [item], signal).is_deploy:
         return entry
     return None
 

@@ -8,5 +8,5 @@
 3. Check that the comparison had a known value to compare with (`proofs.py`).
 4. If so, name how the finding ended. Otherwise it usually stays open.
 
-`evidence.py` then gives each open finding what the next scan needs for these steps.
+`evidence_builder.py` then gives each open finding what the next scan needs for these steps.
 """

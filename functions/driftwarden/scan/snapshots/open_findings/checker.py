@@ -31,11 +31,11 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.decision import FindingDecider
-from driftwarden.scan.snapshots.open_findings.evidence import EvidenceBuilder
+from driftwarden.scan.snapshots.open_findings.evidence_builder import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import check_live_value
 from driftwarden.scan.snapshots.storage.document import OpenFinding
-from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
 _COPY_REMOVED: Final = FindingEnd(FindingState.RESOLVED, "the policy no longer has this target")

@@ -25,7 +25,7 @@ from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.storage.document import DeployStamp
-from driftwarden.scan.snapshots.values.deployments import build_stamp
+from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
 from driftwarden.secrets.output.declaration_hashes import DeclarationHasher, hash_lasting_child, hash_value
 from driftwarden.state.acceptances import hash_scope
 
@@ -38,14 +38,14 @@ class ExpectationBuilder:
         self._snapshot_id = snapshot_id
         self._records = scanner.state.records
         self._attachments: dict[tuple[str, str], str] = {}
-        self._deployments: dict[str, tuple[DeployStamp, str]] = {}
+        self._deploys: dict[str, tuple[DeployStamp, str]] = {}
         self._hashers: dict[str, tuple[DeclarationHasher, DeclarationHasher]] = {}
         self._expectations: dict[Expectation, Expectation] = {}
 
     def build(self, result: ResourceScanResult, path: PropertyPath) -> Expectation:
         """Return the expectation at a redacted path. The path is empty for a deleted resource."""
         record = self._records[result.record.logical_id]
-        stamp, deployment = self._identify_deploy(record)
+        stamp, deploy = self._identify_deploy(record)
         template, capture = self._get_hashers(record)
         attachments = ""
         if path:
@@ -55,7 +55,7 @@ class ExpectationBuilder:
             resource=hash_lasting_child(record, path) or hash_redacted(record.physical_id, self._scanner),
             # Did a deploy change this value, the resource, or its attachments?
             declared=template.hash(path),
-            deployment=deployment,
+            deploy=deploy,
             revision=stamp.revision,
             attachments=attachments,
             # Did cdkd record another live value after a deploy?
@@ -94,11 +94,11 @@ class ExpectationBuilder:
 
     def _identify_deploy(self, record: ResourceState) -> tuple[DeployStamp, str]:
         """Return a resource's stamp, and a hash of its declarations with the stack's tags."""
-        if record.logical_id not in self._deployments:
+        if record.logical_id not in self._deploys:
             stamp = build_stamp(record, self._scanner.state.origin)
             tags = hash_redacted(record.stack_tags, self._scanner)
-            self._deployments[record.logical_id] = stamp, hash_value([stamp.declarations, tags])
-        return self._deployments[record.logical_id]
+            self._deploys[record.logical_id] = stamp, hash_value([stamp.declarations, tags])
+        return self._deploys[record.logical_id]
 
     def _hash_attachments(self, record: ResourceState, name: str) -> str:
         """Hash the attachments, from any stack, of the list or child collection `name`.

@@ -209,7 +209,7 @@ def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
     """Return whether neither a deploy nor a new snapshot has renewed the expected value."""
     return (
         before.snapshot == now.snapshot
-        and before.deployment == now.deployment
+        and before.deploy == now.deploy
         and before.captured == now.captured
         and before.has_capture == now.has_capture
     )

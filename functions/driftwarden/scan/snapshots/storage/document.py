@@ -50,11 +50,11 @@ class DeployStamp(LenientModel):
         return self.may_be_updated_since(before) and self.revision != before.revision
 
 
-class DeploymentSnapshot(DeployStamp):
+class DeploySnapshot(DeployStamp):
     """A stamp, with the details for a comparison with the resource after its next deploy.
 
     Attributes:
-        parts: Hash of each part of a declared property (see `values/deployments.py`), by the hash of its
+        parts: Hash of each part of a declared property (see `values/deploy_snapshots.py`), by the hash of its
             path.
         declared_fields: How often the template sets each field (see `values/template_change.py`).
         undeclared_values: The trusted values after the deploy (see `values/undeclared_values.py`).
@@ -111,7 +111,7 @@ class EditDefault(LenientModel):
 
 
 class StackOperation(LenientModel):
-    """When a CloudFormation deployment ran, and the ARN of its service role, if any."""
+    """When a CloudFormation deploy ran, and the ARN of its service role, if any."""
 
     start: Timestamp
     end: Timestamp
@@ -173,7 +173,7 @@ class RecordedOrigin(LenientModel):
 
 
 class FailureValue(LenientModel):
-    """A difference in a failed stack: the hash of its live value, and the name of its `DeployEvidence`."""
+    """A difference in a failed stack: the hash of its live value, and the name of its `DeploySignal`."""
 
     path: tuple[str | int, ...]
     hash: str
@@ -217,7 +217,7 @@ class ResourceSnapshot(LenientModel):
     """
 
     first_read_at: Annotated[str, Field(pattern=r"^\d{4}-[\d:TZ-]+$")]
-    deployment: DeploymentSnapshot | None = None
+    deployment: DeploySnapshot | None = None
     side_effects: SideEffects | None = None
     code: CodeCheck | None = None
     unresolved: dict[str, UnresolvedSnapshot] = Field(default={})

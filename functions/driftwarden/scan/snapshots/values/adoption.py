@@ -19,15 +19,15 @@ from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.resource.hashing import ValueEncoder, to_display_value
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
 from driftwarden.secrets.text.references import MASK
 
 
 @dataclass(frozen=True, kw_only=True)
 class AdoptionFilter:
-    """Works on one read. Each method returns the `deployment` without the values that must not be adopted.
+    """Works on one read. Each method returns the `deploy` without the values that must not be adopted.
 
     Attributes:
         open_paths: The paths of the resource's open findings.
@@ -39,47 +39,45 @@ class AdoptionFilter:
     origins: OriginFinder
     open_paths: Sequence[PropertyPath]
 
-    def filter_first_read(
-        self, deployment: DeploymentSnapshot, replaced: DeploymentSnapshot | None
-    ) -> DeploymentSnapshot:
+    def filter_first_read(self, deploy: DeploySnapshot, replaced: DeploySnapshot | None) -> DeploySnapshot:
         """Decide about a new resource's values. `replaced` is that of the resource that it replaces."""
         old_values = _get_values(replaced)
-        for item in self._compare_with(_drop_leaves(deployment.undeclared_values or {})):
-            path = _find_stored_path(deployment, item.path)
+        for item in self._compare_with(_drop_leaves(deploy.undeclared_values or {})):
+            path = _find_stored_path(deploy, item.path)
             earlier = get_value(old_values, path)
-            if earlier == MASK or (earlier is ABSENT and not _is_comparable(replaced, deployment, path)):
-                deployment = self._filter(deployment, item, DeployEvidence.FIRST_READ, ABSENT)
-            elif earlier == get_value(deployment.undeclared_values, path):
-                deployment = self._filter(deployment, item, DeployEvidence.CORRECT_BEFORE, earlier)
+            if earlier == MASK or (earlier is ABSENT and not _is_comparable(replaced, deploy, path)):
+                deploy = self._filter(deploy, item, DeploySignal.FIRST_READ, ABSENT)
+            elif earlier == get_value(deploy.undeclared_values, path):
+                deploy = self._filter(deploy, item, DeploySignal.CORRECT_BEFORE, earlier)
             else:
                 change = _replace_expected(
                     item, get_element(self.encoder.record.resource_type, old_values, item.path)
                 )
-                deployment = self._filter(deployment, change, DeployEvidence.RESOURCE_REPLACED, earlier)
-        return deployment
+                deploy = self._filter(deploy, change, DeploySignal.RESOURCE_REPLACED, earlier)
+        return deploy
 
-    def filter_new_formats(self, deployment: DeploymentSnapshot, stored: Properties) -> DeploymentSnapshot:
+    def filter_new_formats(self, deploy: DeploySnapshot, stored: Properties) -> DeploySnapshot:
         """Decide about the values that an upgrade has stored again, in place of those in `stored`."""
         for item in self._compare_with(stored):
-            path = _find_stored_path(deployment, item.path)
+            path = _find_stored_path(deploy, item.path)
             earlier = get_value(stored, path)
-            if earlier != get_value(deployment.undeclared_values, path):
-                deployment = self._filter(deployment, item, DeployEvidence.NEWLY_READ, earlier)
-        return deployment
+            if earlier != get_value(deploy.undeclared_values, path):
+                deploy = self._filter(deploy, item, DeploySignal.NEWLY_READ, earlier)
+        return deploy
 
     def filter_watched(
         self,
-        deployment: DeploymentSnapshot,
-        stored: DeploymentSnapshot | None,
-        replaced: DeploymentSnapshot | None,
-    ) -> DeploymentSnapshot:
-        """Decide about the watched fields that the `stored` deployment lacks.
+        deploy: DeploySnapshot,
+        stored: DeploySnapshot | None,
+        replaced: DeploySnapshot | None,
+    ) -> DeploySnapshot:
+        """Decide about the watched fields that the `stored` deploy lacks.
 
         Without one, they are compared with those of the resource that this one has `replaced`.
         """
         watched = self.result.watched
         if watched is None:
-            return deployment
+            return deploy
         known = {CREATION_MARKER, *_get_values(stored)}
         old_values = _get_values(replaced)
 
@@ -91,14 +89,14 @@ class AdoptionFilter:
             unedited = None if empty is ABSENT else empty
             if watched.merge(name, unedited) == value:
                 continue
-            evidence = DeployEvidence.FIRST_READ
+            signal = DeploySignal.FIRST_READ
             if stored:
-                evidence = DeployEvidence.NEWLY_READ
-            elif name in old_values and old_values[name] != _get_values(deployment).get(name):
-                evidence = DeployEvidence.RESOURCE_REPLACED
+                signal = DeploySignal.NEWLY_READ
+            elif name in old_values and old_values[name] != _get_values(deploy).get(name):
+                signal = DeploySignal.RESOURCE_REPLACED
             item = Difference(path=(name,), expected=empty, live=value)
-            deployment = self._filter(deployment, item, evidence, unedited)
-        return deployment
+            deploy = self._filter(deploy, item, signal, unedited)
+        return deploy
 
     def _compare_with(self, stored: Properties) -> Iterable[Difference]:
         """Return what a scan would report if the snapshot had these values, and nothing was adopted."""
@@ -108,26 +106,24 @@ class AdoptionFilter:
         return comparison.iter_changes()
 
     def _filter(
-        self, deployment: DeploymentSnapshot, item: Difference, evidence: DeployEvidence, earlier: Any
-    ) -> DeploymentSnapshot:
+        self, deploy: DeploySnapshot, item: Difference, signal: DeploySignal, earlier: Any
+    ) -> DeploySnapshot:
         """Expect the `earlier` value if `find_origin` takes a difference for an edit."""
         # A later step keeps the value of a finding out of the snapshot.
         reported = [*self.open_paths, *(other.path for other in self.result.differences)]
-        if overlaps(item.path, reported) or self.origins.find(self.result, [item], evidence).is_deploy:
-            return deployment
-        values = replace_value(
-            deployment.undeclared_values, _find_stored_path(deployment, item.path), earlier
-        )
-        return deployment.model_copy(update={"undeclared_values": values})
+        if overlaps(item.path, reported) or self.origins.find(self.result, [item], signal).is_deploy:
+            return deploy
+        values = replace_value(deploy.undeclared_values, _find_stored_path(deploy, item.path), earlier)
+        return deploy.model_copy(update={"undeclared_values": values})
 
 
-def _get_values(deployment: DeploymentSnapshot | None) -> Properties:
-    if deployment is None:
+def _get_values(deploy: DeploySnapshot | None) -> Properties:
+    if deploy is None:
         return {}
-    return deployment.undeclared_values or {}
+    return deploy.undeclared_values or {}
 
 
-def _is_comparable(old: DeploymentSnapshot | None, new: DeploymentSnapshot, path: PropertyPath) -> bool:
+def _is_comparable(old: DeploySnapshot | None, new: DeploySnapshot, path: PropertyPath) -> bool:
     """Return whether `old` would have a value if its resource had had it. It omits what was declared."""
     if old is None or old.undeclared_values is None:
         return False
@@ -140,9 +136,9 @@ def _replace_expected(item: Difference, stored: Any) -> Difference:
     return replace(item, expected=stored, unhashed=unhashed)
 
 
-def _find_stored_path(deployment: DeploymentSnapshot, path: PropertyPath) -> PropertyPath:
+def _find_stored_path(deploy: DeploySnapshot, path: PropertyPath) -> PropertyPath:
     """Return the path of the outermost list around a value, or else its own. A list is stored as a whole."""
-    while len(path) > 1 and not isinstance(get_value(deployment.undeclared_values, path[:-1]), Mapping):
+    while len(path) > 1 and not isinstance(get_value(deploy.undeclared_values, path[:-1]), Mapping):
         path = path[:-1]
     return path
 

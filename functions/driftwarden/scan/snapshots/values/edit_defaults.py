@@ -20,7 +20,7 @@ from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, EditDefault, ResourceSnapshot
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot, EditDefault, ResourceSnapshot
 from driftwarden.scan.snapshots.values.undeclared_values import (
     is_declared,
     is_outside_capture,
@@ -36,9 +36,7 @@ class EditDefaultTracker:
     result: ResourceScanResult
     encoder: ValueEncoder
 
-    def drop_undone(
-        self, snapshot: ResourceSnapshot, deployment: DeploymentSnapshot
-    ) -> ResourceSnapshot | None:
+    def drop_undone(self, snapshot: ResourceSnapshot, deploy: DeploySnapshot) -> ResourceSnapshot | None:
         """Return the snapshot without the defaults that went away with an edit, or None if none did."""
         own_paths = [default.path for default in snapshot.edit_defaults]
         others = [item for item in self.result.differences if not overlaps(item.path, own_paths)]
@@ -46,21 +44,19 @@ class EditDefaultTracker:
         if not undone:
             return None
 
-        values = deployment.undeclared_values
-        absorbed = dict.fromkeys(deployment.absorbed_paths)
+        values = deploy.undeclared_values
+        absorbed = dict.fromkeys(deploy.absorbed_paths)
         for default in undone:
             values = replace_value(values, default.path, _get_before(default))
             if not is_outside_capture(self.encoder.record, default.path):
                 absorbed[default.path] = None  # A deploy has captured the default meanwhile.
-        deployment = deployment.model_copy(
-            update={"undeclared_values": values, "absorbed_paths": (*absorbed,)}
-        )
+        deploy = deploy.model_copy(update={"undeclared_values": values, "absorbed_paths": (*absorbed,)})
         kept = tuple(default for default in snapshot.edit_defaults if default not in undone)
-        return snapshot.model_copy(update={"deployment": deployment, "edit_defaults": kept})
+        return snapshot.model_copy(update={"deployment": deploy, "edit_defaults": kept})
 
     def track(
         self,
-        earlier: DeploymentSnapshot | None,
+        earlier: DeploySnapshot | None,
         snapshot: ResourceSnapshot,
         side_effects: Sequence[PropertyPath],
     ) -> ResourceSnapshot:
@@ -92,9 +88,7 @@ class EditDefaultTracker:
             return False
         return self._is_live(default.path, _get_before(default))
 
-    def _iter_filled_in(
-        self, old: DeploymentSnapshot, new: DeploymentSnapshot
-    ) -> Iterator[tuple[PropertyPath, Any]]:
+    def _iter_filled_in(self, old: DeploySnapshot, new: DeploySnapshot) -> Iterator[tuple[PropertyPath, Any]]:
         """Yield each path whose live value became expected without a new declaration, with its old value."""
         if old.identity != new.identity or old.undeclared_values is None:
             return

@@ -23,7 +23,7 @@ from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceSta
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import CREATION_MARKER
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.secrets.by_path.aliases import get_aliases
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
@@ -37,7 +37,7 @@ class TemplateChange:
         overwritten_properties: Those that the deploy removed, or replaced whole as it does with code.
     """
 
-    def __init__(self, resource_type: str, old: DeploymentSnapshot, new: DeploymentSnapshot) -> None:
+    def __init__(self, resource_type: str, old: DeploySnapshot, new: DeploySnapshot) -> None:
         spec = get_declaration(resource_type) or ResourceType(name=resource_type)
         redeclared = _find_changed_keys(old.declarations, new.declarations)
         derived = {name for name, inputs in spec.derived_from.items() if redeclared.intersection(inputs)}

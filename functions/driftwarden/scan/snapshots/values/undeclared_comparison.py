@@ -27,7 +27,7 @@ from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.watched import WatchedValues
-from driftwarden.scan.snapshots.origin import DeployEvidence, OriginFinder
+from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.values.undeclared_merge import UndeclaredMerger
 from driftwarden.scan.snapshots.values.undeclared_values import (
     get_template_values,
@@ -208,7 +208,7 @@ def is_filled_in(
     is_reported = any(
         item.path in open_paths and not isinstance(item.live, list | Mapping) for item in changes
     )
-    return origins.find(result, changes, DeployEvidence.FILLED_IN_BY_AWS, is_reported=is_reported).is_deploy
+    return origins.find(result, changes, DeploySignal.FILLED_IN_BY_AWS, is_reported=is_reported).is_deploy
 
 
 def _iter_unchanged(path: PropertyPath, stored: Any, live: Any) -> Iterator[PropertyPath]:

@@ -1,6 +1,6 @@
 """The updates of a resource's snapshot. Each function returns a copy.
 
-A mask in `deployment.undeclared_values` matches any value.
+A mask in `deploy.undeclared_values` matches any value.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.origin import Origin
 from driftwarden.scan.snapshots.storage.document import (
-    DeploymentSnapshot,
+    DeploySnapshot,
     DeployStamp,
     RecordedOrigin,
     ResourceSnapshot,
 )
-from driftwarden.scan.snapshots.values.deployments import merge_values, select_paths
+from driftwarden.scan.snapshots.values.deploy_snapshots import merge_values, select_paths
 from driftwarden.scan.snapshots.values.undeclared_values import is_outside_capture
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from driftwarden.secrets.text.references import MASK
 
 
 def follow_deploy(
-    snapshot: ResourceSnapshot, old: DeployStamp, new: DeploymentSnapshot, record: ResourceState
+    snapshot: ResourceSnapshot, old: DeployStamp, new: DeploySnapshot, record: ResourceState
 ) -> ResourceSnapshot:
     """Mark the hidden values that a deploy can have changed, and drop the origins that it made obsolete.
 
@@ -89,22 +89,17 @@ def forget_values(
     for path in paths:
         if is_outside_capture(record, path) and isinstance(get_value(undeclared_values, path[:-1]), Mapping):
             undeclared_values = replace_value(undeclared_values, path, MASK)
-    deployment = snapshot.deployment.model_copy(update={"undeclared_values": undeclared_values})
-    return snapshot.model_copy(update={"deployment": deployment})
+    deploy = snapshot.deployment.model_copy(update={"undeclared_values": undeclared_values})
+    return snapshot.model_copy(update={"deployment": deploy})
 
 
 def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
     """Store the check, and its expected hash for a later scan that cannot download the code."""
-    deployment = snapshot.deployment
-    if (
-        deployment
-        and deployment.undeclared_values
-        and check.expected_hash
-        and CODE_HASH in deployment.undeclared_values
-    ):
-        undeclared_values = deployment.undeclared_values | {CODE_HASH: check.expected_hash}
-        deployment = deployment.model_copy(update={"undeclared_values": undeclared_values})
-    return snapshot.model_copy(update={"code": check, "deployment": deployment})
+    deploy = snapshot.deployment
+    if deploy and deploy.undeclared_values and check.expected_hash and CODE_HASH in deploy.undeclared_values:
+        undeclared_values = deploy.undeclared_values | {CODE_HASH: check.expected_hash}
+        deploy = deploy.model_copy(update={"undeclared_values": undeclared_values})
+    return snapshot.model_copy(update={"code": check, "deployment": deploy})
 
 
 def record_ended_acceptances(snapshot: ResourceSnapshot, ids: Iterable[str]) -> ResourceSnapshot:
@@ -112,8 +107,8 @@ def record_ended_acceptances(snapshot: ResourceSnapshot, ids: Iterable[str]) -> 
     if not snapshot.deployment:
         return snapshot
     ended = tuple(dict.fromkeys((*snapshot.deployment.ended_acceptances, *ids)))
-    deployment = snapshot.deployment.model_copy(update={"ended_acceptances": ended})
-    return snapshot.model_copy(update={"deployment": deployment})
+    deploy = snapshot.deployment.model_copy(update={"ended_acceptances": ended})
+    return snapshot.model_copy(update={"deployment": deploy})
 
 
 def follow_stack_tags(
@@ -134,21 +129,21 @@ def follow_stack_tags(
 
 
 def update_read_formats(
-    deployment: DeploymentSnapshot, changed: Sequence[PropertyPath], read: Properties, record: ResourceState
-) -> DeploymentSnapshot:
+    deploy: DeploySnapshot, changed: Sequence[PropertyPath], read: Properties, record: ResourceState
+) -> DeploySnapshot:
     """Store the properties again that this release reads in another format than the snapshot has.
 
     A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
 
     Args:
-        deployment: The stored deployment.
+        deploy: The stored deploy.
         changed: The paths of known changes. They keep their stored values.
         read: The result of `read_undeclared_values`, in the stored form.
         record: The resource's state.
     """
-    stored = deployment.undeclared_values or {}
+    stored = deploy.undeclared_values or {}
     formats = get_read_formats(record)
-    retaken = {name for name, _ in formats.items() ^ deployment.read_formats.items()}
+    retaken = {name for name, _ in formats.items() ^ deploy.read_formats.items()}
     # "*" is the format of all properties. It does not cover other values, such as `CodeSha256`.
     if "*" in retaken:
         retaken |= {*stored, *read} - {*select_reader(record).non_schema_fields}
@@ -157,6 +152,6 @@ def update_read_formats(
     kept_paths = [(name,) for name in stored if name not in retaken or name in (record.cdkd_capture or ())]
     undeclared_values = merge_values(new_values, select_paths(stored, [*changed, *kept_paths]))
     # Restore these exactly, because the merge would adopt a field that an edit added.
-    for path in (*deployment.absorbed_paths, *changed):
+    for path in (*deploy.absorbed_paths, *changed):
         undeclared_values = replace_value(undeclared_values, path, get_value(stored, path))
-    return deployment.model_copy(update={"undeclared_values": undeclared_values, "read_formats": formats})
+    return deploy.model_copy(update={"undeclared_values": undeclared_values, "read_formats": formats})

@@ -67,7 +67,7 @@ def test_variables_are_unknown(function: StubResponses, read: ResourceReader) ->
 
 
 @pytest.mark.parametrize("observed", [True, False])
-@pytest.mark.usefixtures("config_file_installation")
+@pytest.mark.usefixtures("config_file_deployment")
 def test_finding_names_missing_permission(function: StubResponses, observed: bool) -> None:
     result, _ = scan_function(DECLARED, observed=observed)
     assert (result.resource.outcome, result.resource.cause, result.findings) == (

@@ -200,11 +200,11 @@ class TestSeveralWriters:
     def test_only_evidence_rules_a_writer_out(self, records: list[Any], summary: str) -> None:
         assert attribute(*records).summary == summary
 
-    def test_cdkd_deployment_is_no_author_but_an_earlier_edit_is(self) -> None:
-        deployment, since = make_write("ci", "09:59", visibilityTimeout=30), "2026-03-01T09:00:00Z"
-        assert FakeCloudTrail(deployment).look_up(since=since).identities == ()
+    def test_cdkd_deploy_is_no_author_but_an_earlier_edit_is(self) -> None:
+        deploy_write, since = make_write("ci", "09:59", visibilityTimeout=30), "2026-03-01T09:00:00Z"
+        assert FakeCloudTrail(deploy_write).look_up(since=since).identities == ()
         assert (
-            attribute(deployment, make_write("mal", "09:30", visibilityTimeout=120), since=since).summary
+            attribute(deploy_write, make_write("mal", "09:30", visibilityTimeout=120), since=since).summary
             == "mal"
         )
 

@@ -33,7 +33,7 @@ def has_other_writer(monkeypatch: pytest.MonkeyPatch) -> Mock:
 
 
 def scan_changes(*changes: Difference) -> Scan:
-    scan = Scan({}, {}, deployment_started_at=STARTED, origin=StateOrigin(etag="1", last_modified=ENDED))
+    scan = Scan({}, {}, deploy_started_at=STARTED, origin=StateOrigin(etag="1", last_modified=ENDED))
     return scan.report(*changes).change(snapshot_changes=changes)
 
 

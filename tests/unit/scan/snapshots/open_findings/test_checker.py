@@ -19,7 +19,7 @@ from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker, ResourceLocator
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
-from driftwarden.scan.snapshots.values.deployments import identify_resource
+from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from tests.support.scan.snapshots import (
     BY_OTHER_STACK,

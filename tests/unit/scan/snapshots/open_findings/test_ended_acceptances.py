@@ -104,7 +104,7 @@ def test_ended_value_is_never_expected(resource: AcceptedResource) -> None:
 
 
 @pytest.mark.parametrize("live", ["original", "accepted", "other"])
-def test_deployment_does_not_revive_it(resource: AcceptedResource, live: str) -> None:
+def test_deploy_does_not_revive_it(resource: AcceptedResource, live: str) -> None:
     assert resource.scan() == resource.scan(resource.original) == []
     resource.deploy(resource.record.properties, getattr(resource, live))
     assert resource.scan() == resource.scan() == ([] if live == "original" else resource.paths)
@@ -120,7 +120,7 @@ def test_value_can_be_accepted_again(resource: AcceptedResource) -> None:
     assert resource.scan(resource.accepted) == resource.paths
 
 
-def test_value_that_returns_during_a_deployment_ends_nothing(resource: AcceptedResource) -> None:
+def test_value_that_returns_during_a_deploy_ends_nothing(resource: AcceptedResource) -> None:
     assert resource.scan() == []
     resource.is_stable = False
     assert resource.scan(resource.original) == []

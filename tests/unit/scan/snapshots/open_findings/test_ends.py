@@ -15,14 +15,14 @@ from driftwarden.scan.snapshots.open_findings.decision import (
     describe_end,
     end_unread,
     end_without_value,
-    find_deploy_evidence,
+    find_deploy_signal,
 )
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
 from driftwarden.scan.snapshots.open_findings.proofs import UnreportedFinding
-from driftwarden.scan.snapshots.origin import DeployEvidence
+from driftwarden.scan.snapshots.origin import DeploySignal
 from tests.support.scan.snapshots import BY_OTHER_STACK, BY_RULE, TIMEOUT, Scan, build_finding
 
-BEFORE = Expectation(revision="1", deployment="1")
+BEFORE = Expectation(revision="1", deploy="1")
 DECLARED = FindingEnd(FindingState.DECLARED)
 RESOLVED = FindingEnd(FindingState.RESOLVED)
 NOT_DRIFT = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
@@ -74,7 +74,7 @@ def test_undeclared_value_is_ignored_when_the_setting_changes(
         ({"revision": "2"}, "CodeSha256", 1, True, "NONE"),
         ({"revision": "2"}, TIMEOUT, 1, True, "RESOURCE_UPDATED"),
         ({"revision": "2"}, TIMEOUT, 1, False, "NONE"),
-        ({"revision": "2", "deployment": "2"}, TIMEOUT, 1, False, "RESOURCE_UPDATED"),
+        ({"revision": "2", "deploy": "2"}, TIMEOUT, 1, False, "RESOURCE_UPDATED"),
         ({}, TIMEOUT, 1, True, "NONE"),
         ({"attachments": "2"}, TIMEOUT, 1, False, "ATTACHMENT_CHANGED"),
         ({"attachments": "2"}, TIMEOUT, ABSENT, False, "NONE"),
@@ -85,8 +85,8 @@ def test_evidence_that_a_deploy_replaced_the_value(
     changes: Any, name: str, value: Any, evidence: str, *, is_hidden: bool
 ) -> None:
     live = LiveValue((name,), value, is_changed=True)
-    found = find_deploy_evidence(BEFORE, replace(BEFORE, **changes), live, is_hidden=is_hidden)
-    assert found is DeployEvidence[evidence]
+    found = find_deploy_signal(BEFORE, replace(BEFORE, **changes), live, is_hidden=is_hidden)
+    assert found is DeploySignal[evidence]
 
 
 def build_case(changes: Any, *, is_changed: bool | None, **fields: Any) -> UnreportedFinding:

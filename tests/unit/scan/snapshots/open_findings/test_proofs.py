@@ -88,7 +88,7 @@ def test_hidden_value_needs_the_same_hash(changes: Any, *, had_hash: bool, expec
         (NEW_SNAPSHOT, {}, True),
         ({}, {"from_snapshot": True}, True),
         (NEW_SNAPSHOT, {"from_snapshot": True}, False),
-        ({"deployment": "2"}, {"from_snapshot": True}, False),
+        ({"deploy": "2"}, {"from_snapshot": True}, False),
         ({"captured": "2"}, {"from_snapshot": True}, False),
         ({"has_capture": True}, {"from_snapshot": True}, False),
     ],

@@ -260,7 +260,7 @@ class TestStore:
         assert list(load(bucket).loaded_or_empty.resources) == names
 
     @pytest.mark.parametrize(
-        ("deployment", "fields", "ended"),
+        ("has_deploy", "fields", "ended"),
         [
             (True, None, {"0"}),
             (False, None, set()),
@@ -270,14 +270,14 @@ class TestStore:
         ],
     )
     def test_ended_acceptances_stay_ended_without_the_key(
-        self, monkeypatch: pytest.MonkeyPatch, fields: Any, ended: Any, *, deployment: bool
+        self, monkeypatch: pytest.MonkeyPatch, fields: Any, ended: Any, *, has_deploy: bool
     ) -> None:
         acceptance = Acceptance(
             id="1", path=(TIMEOUT,), accepted_by="ann", accepted_at="2025-01-01T00:00:00Z"
         )
         scan = Scan({}, {}, acceptances={"It": (acceptance,)})
         stamp = scan.describe_deployment().model_copy(update={"ended_acceptances": ("0",)})
-        resources = {"It": scan.build_snapshot(deployment=stamp if deployment else None)}
+        resources = {"It": scan.build_snapshot(deployment=stamp if has_deploy else None)}
         findings = [] if fields is None else [build_finding(**fields)]
         monkeypatch.setattr(SnapshotStore, "_list_earlier_findings", lambda *_: findings)
         result, report = run_store(fill_bucket(WITH_SECRET.model_copy(update={"resources": resources})), scan)

@@ -1,4 +1,4 @@
-"""Undeclared values are compared with the snapshot of the last deployment, for both sources."""
+"""Undeclared values are compared with the snapshot of the last deploy, for both sources."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class TestListElements:
 
     @both_sources
     @pytest.mark.parametrize("is_reported", [True, False])
-    def test_edit_survives_the_deployment_of_another_element(self, source: str, is_reported: bool) -> None:
+    def test_edit_survives_the_deploy_of_another_element(self, source: str, is_reported: bool) -> None:
         rule = watch(source, "Events::Rule", targets(JOBS))
         if is_reported:
             assert rule.scan(targets(JOBS | NO_RETRIES)) == ["Targets"]
@@ -94,7 +94,7 @@ class TestListElements:
     @pytest.mark.parametrize(
         "declared", [JOBS | NO_RETRIES, MAIL | {"Id": "jobs"}], ids=["adopts", "overwrites"]
     )
-    def test_deployment_ends_the_finding(self, source: str, declared: Any) -> None:
+    def test_deploy_ends_the_finding(self, source: str, declared: Any) -> None:
         rule = watch(source, "Events::Rule", targets(JOBS))
         assert rule.scan(targets(JOBS | NO_RETRIES)) == ["Targets"]
         rule.deploy(targets(declared), targets(declared))
@@ -128,10 +128,10 @@ class TestListElements:
         assert group.scan() == group.scan(record.properties) == []
 
 
-class TestDeployments:
+class TestDeploys:
     @both_sources
     @pytest.mark.parametrize("is_reported", [True, False])
-    def test_new_property_survives_deployments_that_do_not_explain_it(
+    def test_new_property_survives_deploys_that_do_not_explain_it(
         self, source: str, is_reported: bool
     ) -> None:
         group = watch(source, "Scheduler::Schedule", {"Name": "jobs"})
@@ -146,14 +146,14 @@ class TestDeployments:
         assert group.scan({"Name": "jobs", "GroupName": "default"}) == []
 
     @both_sources
-    def test_new_property_survives_the_deployment_of_an_unrelated_setting(self, source: str) -> None:
+    def test_new_property_survives_the_deploy_of_an_unrelated_setting(self, source: str) -> None:
         schedule = watch(source, "Scheduler::Schedule", {"Name": "jobs"})
         declared = {"Name": "jobs", "ScheduleExpression": "rate(1 day)"}
         schedule.deploy(declared, declared | {"EndDate": "2026-02-01T00:00:00Z"})
         assert schedule.scan() == schedule.scan() == ["EndDate"]
 
     @both_sources
-    def test_changed_value_survives_the_deployment_of_another_property(self, source: str) -> None:
+    def test_changed_value_survives_the_deploy_of_another_property(self, source: str) -> None:
         function = watch(source, "Lambda::Function", {"Timeout": 5}, {"Timeout": 5, "Handler": "a.run"})
         function.deploy({"Timeout": 9}, {"Timeout": 9, "Handler": "b.run"})
         assert function.scan() == ["Handler"]
@@ -172,7 +172,7 @@ class TestDeployments:
         assert rule.scan(targets(JOBS | FILLED_IN)) == []
         assert rule.scan(targets(JOBS | NO_RETRIES)) == ["Targets"]
 
-    def test_failed_deployment_is_not_stored(self) -> None:
+    def test_failed_deploy_is_not_stored(self) -> None:
         rule = watch("cloudformation", "Events::Rule", targets(JOBS))
         before, rule.is_stable = rule.snapshot, False
         rule.deploy(targets(MAIL), targets(MAIL | NO_RETRIES))
@@ -246,7 +246,9 @@ class TestFieldsThatAppearLater:
             return was_path_known(kind, path, day) and ("RetryPolicy" not in path or day >= date(2025, 6, 1))
 
         monkeypatch.setattr("driftwarden.compare.differ.objects.was_path_known", was_known)
-        monkeypatch.setattr("driftwarden.scan.snapshots.values.deployments.get_schema_date", lambda: captured)
+        monkeypatch.setattr(
+            "driftwarden.scan.snapshots.values.deploy_snapshots.get_schema_date", lambda: captured
+        )
         assert watch(source, "Events::Rule", targets(JOBS)).scan(targets(JOBS | NO_RETRIES)) == found
 
 
@@ -274,8 +276,8 @@ class TestStoredValues:
         reference = "{{resolve:secretsmanager:payroll}}"
         observed = {"Tags": [{"Key": "a", "Value": reference}], "RedrivePolicy": {reference: 1}}
         forged = {"undeclared_values": observed, "absorbed_paths": (("Tags",), ("RedrivePolicy",))}
-        deployment = queue.snapshot.deployment.model_copy(update=forged)
-        queue.snapshot = queue.snapshot.model_copy(update={"deployment": deployment})
+        deployed = queue.snapshot.deployment.model_copy(update=forged)
+        queue.snapshot = queue.snapshot.model_copy(update={"deployment": deployed})
         requested: list[str] = []
 
         def resolve_all(_: Any, record: ResourceState, *__: Any) -> dict[str, Any]:
@@ -360,7 +362,7 @@ class TestAcceptances:
         assert rule.scan(targets(JOBS | NO_RETRIES, MAIL)) == ["Targets"]
         return rule
 
-    def test_accepted_field_is_expected_across_deployments(self, rule: WatchedResource) -> None:
+    def test_accepted_field_is_expected_across_deploys(self, rule: WatchedResource) -> None:
         rule.accept()
         assert rule.scan() == []
         rule.deploy(targets(JOBS, MAIL) | TAGS, {**rule.live, **TAGS})

@@ -14,12 +14,12 @@ from driftwarden.core.stacks import StateOrigin
 from driftwarden.scan.snapshots.deploys.absorbed import mark_absorbed, restore_absorbed
 from driftwarden.scan.snapshots.origin import Origin, OriginKind
 from driftwarden.scan.snapshots.storage.document import (
-    DeploymentSnapshot,
+    DeploySnapshot,
     RecordedOrigin,
     ResourceSnapshot,
     UnresolvedSnapshot,
 )
-from driftwarden.scan.snapshots.values.deployments import (
+from driftwarden.scan.snapshots.values.deploy_snapshots import (
     build_stamp,
     follow_resources,
     identify_resource,
@@ -50,14 +50,14 @@ HASH = "sha256:" + "0" * 64
 TAG = {"Key": "a", "Value": "1"}
 
 
-def describe(observed: Any = None, **fields: Any) -> DeploymentSnapshot:
-    return DeploymentSnapshot(
+def describe(observed: Any = None, **fields: Any) -> DeploySnapshot:
+    return DeploySnapshot(
         **{"state_etag": "1", "identity": "1", "declarations": {}, "undeclared_values": observed, **fields}
     )
 
 
-def wrap(deployment: DeploymentSnapshot | None = None, **fields: Any) -> ResourceSnapshot:
-    return ResourceSnapshot(first_read_at=NOW, deployment=deployment, **fields)
+def wrap(deployed: DeploySnapshot | None = None, **fields: Any) -> ResourceSnapshot:
+    return ResourceSnapshot(first_read_at=NOW, deployment=deployed, **fields)
 
 
 def get_undeclared_values(snapshot: ResourceSnapshot) -> Any:

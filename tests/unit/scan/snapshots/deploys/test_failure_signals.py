@@ -1,4 +1,4 @@
-"""The evidence that a failed operation left a value, and what later scans remember of it."""
+"""The signal that a failed operation left a value, and what later scans remember of it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from driftwarden.scan.snapshots.deploys.failed_stacks import (
     exclude_failure_effects,
     select_snapshot,
 )
-from driftwarden.scan.snapshots.deploys.failure_evidence import FailureEvidenceFinder
+from driftwarden.scan.snapshots.deploys.failure_signals import FailureSignalFinder
 from driftwarden.scan.snapshots.storage.document import FailureSnapshot, FailureValue, ResourceSnapshot
 from tests.support.scan.snapshots import (
     BY_RULE,
@@ -67,7 +67,7 @@ def find(scan: Scan, snapshot: ResourceSnapshot | None = None) -> str:
     operation = scan.scanner.state.failed_operation
     assert operation
     return (
-        FailureEvidenceFinder(scan.scanner, operation, scan.result, snapshot)
+        FailureSignalFinder(scan.scanner, operation, scan.result, snapshot)
         .find(scan.result.differences[0])
         .name
     )
@@ -79,7 +79,7 @@ def remember(properties: Any, **fields: Any) -> ResourceSnapshot:
 
 class TestValues:
     @pytest.mark.parametrize(
-        ("live", "versions", "fields", "evidence"),
+        ("live", "versions", "fields", "signal"),
         [
             (45, [{TIMEOUT: 45}], {}, "STACK_EVENT"),
             (90, [{TIMEOUT: 45}], {}, "NONE"),
@@ -90,9 +90,9 @@ class TestValues:
         ],
     )
     def test_events_explain_only_the_values_that_they_show(
-        self, live: int, versions: Any, fields: Any, evidence: str
+        self, live: int, versions: Any, fields: Any, signal: str
     ) -> None:
-        assert find(fail({TIMEOUT: 60}, {TIMEOUT: live}, *versions, **fields)) == evidence
+        assert find(fail({TIMEOUT: 60}, {TIMEOUT: live}, *versions, **fields)) == signal
 
     def test_version_that_was_not_compared_proves_nothing(self) -> None:
         version = make_record(QUEUE, {TIMEOUT: 45, "Setting": REFERENCE})
@@ -104,7 +104,7 @@ class TestValues:
         assert find(fail(declared, {"Tags": [{"Key": "a", "Value": "2"}]}, declared)) == "FAILED_DEPLOY"
 
     @pytest.mark.parametrize(
-        ("before", "fields", "evidence"),
+        ("before", "fields", "signal"),
         [
             (remember({TIMEOUT: 90}), {}, "CORRECT_BEFORE"),
             (remember({TIMEOUT: 45}), {}, "NONE"),
@@ -115,8 +115,8 @@ class TestValues:
             (remember({TIMEOUT: 60}), {"reached": IT}, "FAILED_DEPLOY"),
         ],
     )
-    def test_snapshot_shows_the_earlier_value(self, before: Any, fields: Any, evidence: str) -> None:
-        assert find(fail({TIMEOUT: 60}, {TIMEOUT: 90}, **fields), before) == evidence
+    def test_snapshot_shows_the_earlier_value(self, before: Any, fields: Any, signal: str) -> None:
+        assert find(fail({TIMEOUT: 60}, {TIMEOUT: 90}, **fields), before) == signal
 
     def test_interrupted_write_can_leave_any_value(self) -> None:
         record = make_record(QUEUE, {TIMEOUT: 60}, is_deployed=Answer.unknown("It failed."))
@@ -129,7 +129,7 @@ class TestValues:
         assert find(scan, remember({TIMEOUT: 45}, correct_values=None)) == "NONE"
 
     @pytest.mark.parametrize(
-        ("template", "version", "fields", "evidence"),
+        ("template", "version", "fields", "signal"),
         [
             ({}, {"Setting": 5}, {}, "STACK_EVENT"),
             ({}, {}, {}, "FAILED_DEPLOY"),
@@ -138,13 +138,13 @@ class TestValues:
         ],
     )
     def test_only_a_version_that_declares_a_stored_value_explains_it(
-        self, template: Any, version: Any, fields: Any, evidence: str
+        self, template: Any, version: Any, fields: Any, signal: str
     ) -> None:
         item = Difference(path=("Setting",), live=5, expected_from=ExpectedFrom.SNAPSHOT, **fields)
-        assert find(fail(template, {"Setting": 5}, version).report(item)) == evidence
+        assert find(fail(template, {"Setting": 5}, version).report(item)) == signal
 
     @pytest.mark.parametrize(
-        ("version", "before", "kind", "evidence"),
+        ("version", "before", "kind", "signal"),
         [
             ({}, None, Kind.MODIFIED, "STACK_EVENT"),
             ({}, remember({"Setting": 1}), Kind.MODIFIED, "NONE"),
@@ -153,13 +153,13 @@ class TestValues:
         ],
     )
     def test_snapshot_overrules_a_version_that_omits_the_setting(
-        self, version: Any, before: Any, kind: Kind, evidence: str
+        self, version: Any, before: Any, kind: Kind, signal: str
     ) -> None:
         scan = fail({"Setting": 2}, {"Setting": 5}, version)
-        assert find(scan.report(Difference(path=("Setting",), live=5, kind=kind)), before) == evidence
+        assert find(scan.report(Difference(path=("Setting",), live=5, kind=kind)), before) == signal
 
     @pytest.mark.parametrize(
-        ("check", "evidence"),
+        ("check", "signal"),
         [
             (CodeCheck(declaration="", expected_hash="a"), "STACK_EVENT"),
             (CodeCheck(declaration=""), "FAILED_DEPLOY"),
@@ -167,14 +167,14 @@ class TestValues:
         ],
     )
     def test_version_explains_code_only_if_its_hash_is_known(
-        self, monkeypatch: pytest.MonkeyPatch, check: Any, evidence: str
+        self, monkeypatch: pytest.MonkeyPatch, check: Any, signal: str
     ) -> None:
         monkeypatch.setattr(
-            "driftwarden.scan.snapshots.deploys.failure_evidence.verify_code",
+            "driftwarden.scan.snapshots.deploys.failure_signals.verify_code",
             lambda _, results, __: [replace(results[0], code_check=check)],
         )
         scan = fail(make_record(FUNCTION), {}, {}).report(Difference(path=("CodeSha256",), live="a"))
-        assert find(scan, scan.build_snapshot(correct_values=None)) == evidence
+        assert find(scan, scan.build_snapshot(correct_values=None)) == signal
 
     @pytest.mark.parametrize(
         ("name", "live", "undeleted", "is_explained"),
@@ -195,7 +195,7 @@ class TestValues:
 
 class TestDeletions:
     @pytest.mark.parametrize(
-        ("source_id", "versions", "fields", "before", "evidence"),
+        ("source_id", "versions", "fields", "before", "signal"),
         [
             ("other", [], {"undeleted": IT}, None, "UNWANTED_RESOURCE"),
             ("other", [], {}, None, "FAILED_DEPLOY"),
@@ -208,19 +208,19 @@ class TestDeletions:
         ],
     )
     def test_resource_may_exist_under_an_earlier_id(
-        self, source_id: str, versions: Any, fields: Any, before: Any, evidence: str
+        self, source_id: str, versions: Any, fields: Any, before: Any, signal: str
     ) -> None:
         assert (
-            find(fail(make_record(QUEUE, source_id=source_id), None, *versions, **fields), before) == evidence
+            find(fail(make_record(QUEUE, source_id=source_id), None, *versions, **fields), before) == signal
         )
 
-    @pytest.mark.parametrize(("live", "evidence"), [(45, "STACK_EVENT"), (90, "NONE")])
+    @pytest.mark.parametrize(("live", "signal"), [(45, "STACK_EVENT"), (90, "NONE")])
     def test_resource_that_is_intact_under_a_recorded_id_was_not_deleted(
-        self, live: int, evidence: str
+        self, live: int, signal: str
     ) -> None:
         scan = fail({}, None, make_record(QUEUE, {TIMEOUT: 45}, physical_id="old"))
         scan.scanner = replace(scan.scanner, live={"old": {TIMEOUT: live}})
-        assert find(scan) == evidence
+        assert find(scan) == signal
 
     @pytest.mark.parametrize(
         ("fields", "outcome"),
@@ -230,7 +230,7 @@ class TestDeletions:
             ({"uncertain": NOTHING}, Outcome.DELETED),
         ],
     )
-    def test_outcome_follows_the_evidence(self, fields: Any, outcome: Outcome) -> None:
+    def test_outcome_follows_the_signal(self, fields: Any, outcome: Outcome) -> None:
         scan = fail({}, None, **fields)
         result = exclude_failure_effects(scan.scanner, scan.result)
         assert (result.resource.outcome, result.has_uncertain_values) == (outcome, not fields)
@@ -249,7 +249,7 @@ def record(scan: Scan, earlier: FailureSnapshot | None = None) -> FailureSnapsho
     return failure
 
 
-def list_evidence(failure: FailureSnapshot) -> list[str]:
+def list_signals(failure: FailureSnapshot) -> list[str]:
     return [value.evidence for value in failure.values]
 
 
@@ -291,7 +291,7 @@ class TestFilter:
         (decision,) = create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 50}), earlier).apply().origins
         assert decision.verdict.name == "DIFFERS"
 
-    def test_snapshot_of_a_replaced_resource_is_no_evidence(self) -> None:
+    def test_snapshot_of_a_replaced_resource_is_no_signal(self) -> None:
         other = Scan(make_record(QUEUE, {TIMEOUT: 50}, physical_id="old"), {TIMEOUT: 50}).build_snapshot()
         fields: Any = {"deployment": other.deployment, "correct_values": other.correct_values}
         assert create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply().has_uncertain_values
@@ -301,7 +301,7 @@ class TestRecords:
     EXPLAINED = record(fail({TIMEOUT: 60}, {TIMEOUT: 45}, {TIMEOUT: 45}))
 
     @pytest.mark.parametrize(
-        ("live", "versions", "revision", "evidence"),
+        ("live", "versions", "revision", "signal"),
         [
             (45, [], "1", ["STACK_EVENT"]),
             (60, [], "1", []),
@@ -312,57 +312,57 @@ class TestRecords:
         ],
     )
     def test_explanation_lasts_until_the_next_operation(
-        self, live: int, versions: Any, revision: str, evidence: list[str]
+        self, live: int, versions: Any, revision: str, signal: list[str]
     ) -> None:
         scan = fail({TIMEOUT: 60}, {TIMEOUT: live}, *versions, revision=revision)
-        assert list_evidence(record(scan, self.EXPLAINED)) == evidence
+        assert list_signals(record(scan, self.EXPLAINED)) == signal
 
     def test_edit_stays_one_after_another_failure(self) -> None:
         earlier = record(fail({TIMEOUT: 60}, {TIMEOUT: 90}, {TIMEOUT: 45}))
-        assert list_evidence(record(fail({TIMEOUT: 60}, {TIMEOUT: 90}, revision="2"), earlier)) == ["NONE"]
+        assert list_signals(record(fail({TIMEOUT: 60}, {TIMEOUT: 90}, revision="2"), earlier)) == ["NONE"]
 
     def test_uncertain_value_is_forgotten_when_it_is_replaced(self) -> None:
         earlier = record(fail({TIMEOUT: 60}, {TIMEOUT: 45}))
-        assert list_evidence(record(fail({TIMEOUT: 60}, {TIMEOUT: 90}), earlier)) == ["CHANGED_LATER"]
+        assert list_signals(record(fail({TIMEOUT: 60}, {TIMEOUT: 90}), earlier)) == ["CHANGED_LATER"]
 
     def test_same_value_at_another_path_is_not_explained(self) -> None:
-        assert list_evidence(record(fail({DELAY: 60}, {DELAY: 45}), self.EXPLAINED)) == ["CHANGED_LATER"]
+        assert list_signals(record(fail({DELAY: 60}, {DELAY: 45}), self.EXPLAINED)) == ["CHANGED_LATER"]
 
     @pytest.mark.parametrize(
-        ("gap", "evidence"),
+        ("gap", "signal"),
         [
             (Gap(path=(TIMEOUT,), fixable=True), ["STACK_EVENT"]),
             (Gap(path=(TIMEOUT,)), []),
             (Gap(path=(DELAY,), fixable=True), []),
         ],
     )
-    def test_explained_value_is_kept_while_it_cannot_be_read(self, gap: Gap, evidence: list[str]) -> None:
+    def test_explained_value_is_kept_while_it_cannot_be_read(self, gap: Gap, signal: list[str]) -> None:
         failure = record(fail({}, {}).change_resource(gaps=(gap,)), self.EXPLAINED)
-        assert (list_evidence(failure), failure.unread_paths) == (evidence, ())
+        assert (list_signals(failure), failure.unread_paths) == (signal, ())
 
-    @pytest.mark.parametrize(("fixable", "evidence"), [(True, "FAILED_DEPLOY"), (False, "CHANGED_LATER")])
+    @pytest.mark.parametrize(("fixable", "signal"), [(True, "FAILED_DEPLOY"), (False, "CHANGED_LATER")])
     @pytest.mark.parametrize("unread", [0, 1])
     def test_value_that_a_scan_could_not_read_has_not_changed(
-        self, unread: int, evidence: str, *, fixable: bool
+        self, unread: int, signal: str, *, fixable: bool
     ) -> None:
         scans = [fail({TIMEOUT: 60}, {TIMEOUT: live}) for live in (60, 90)]
         scans[unread].change_resource(gaps=(Gap(path=(TIMEOUT,), fixable=fixable),))
-        assert list_evidence(record(scans[1], record(scans[0]))) == [evidence]
+        assert list_signals(record(scans[1], record(scans[0]))) == [signal]
 
     def test_failed_read_keeps_the_record(self) -> None:
         assert record(fail({}, None).report(), self.EXPLAINED) == self.EXPLAINED
 
     def test_deletion_is_recorded(self) -> None:
-        assert list_evidence(record(fail({}, None, undeleted=IT), self.EXPLAINED)) == ["UNWANTED_RESOURCE"]
+        assert list_signals(record(fail({}, None, undeleted=IT), self.EXPLAINED)) == ["UNWANTED_RESOURCE"]
 
-    @pytest.mark.parametrize(("second", "evidence"), [(ABSENT, "FAILED_DEPLOY"), (45, "CHANGED_LATER")])
-    def test_removal_is_recognized_again(self, second: Any, evidence: str) -> None:
+    @pytest.mark.parametrize(("second", "signal"), [(ABSENT, "FAILED_DEPLOY"), (45, "CHANGED_LATER")])
+    def test_removal_is_recognized_again(self, second: Any, signal: str) -> None:
         first, later = (
             fail({DELAY: 60}, {DELAY: 45}).report(Difference(path=(DELAY,), live=live))
             for live in (ABSENT, second)
         )
         assert record(first).values[0].hash == ""
-        assert list_evidence(record(later, record(first))) == [evidence]
+        assert list_signals(record(later, record(first))) == [signal]
 
     @pytest.mark.parametrize(("name", "hides_values"), [("Setting", False), (DELAY, True)])
     def test_secret_is_recorded_only_with_a_key(self, name: str, *, hides_values: bool) -> None:
@@ -375,16 +375,16 @@ class TestRecords:
         ]
         with_key, without = map(record, scans)
         assert (with_key.values[0].hash[:7], without.values[0].hash) == ("sealed:", "***")
-        assert list_evidence(record(scans[0], without)) == ["FAILED_DEPLOY"]
+        assert list_signals(record(scans[0], without)) == ["FAILED_DEPLOY"]
 
     def test_real_value_is_hashed_whatever_its_stored_form(self) -> None:
         item = Difference(path=(TIMEOUT,), live="hash", unhashed=Difference(path=(TIMEOUT,), live=45))
         assert record(fail({}, {}).report(item)).values[0].hash == self.EXPLAINED.values[0].hash
 
-    def test_unknown_name_of_evidence_is_a_doubt(self) -> None:
+    def test_unknown_name_of_signal_is_a_doubt(self) -> None:
         value = FailureValue(path=(TIMEOUT,), hash=self.EXPLAINED.values[0].hash, evidence="NEWER")
         earlier = FailureSnapshot(revision="1", values=(value,))
-        assert list_evidence(record(fail({TIMEOUT: 60}, {TIMEOUT: 45}), earlier)) == ["FAILED_DEPLOY"]
+        assert list_signals(record(fail({TIMEOUT: 60}, {TIMEOUT: 45}), earlier)) == ["FAILED_DEPLOY"]
 
 
 @pytest.mark.parametrize(("revision", "declared"), [("1", 60), ("2", 45), ("", 45)])

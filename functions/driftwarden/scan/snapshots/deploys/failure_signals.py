@@ -1,10 +1,10 @@
-"""Finds the evidence that a failed CloudFormation operation left a value.
+"""Finds the signal that a failed CloudFormation operation left a value.
 
-There are two kinds of evidence. The snapshot shows the values from before the operation. The stack's events
+There are two kinds of signals. The snapshot shows the values from before the operation. The stack's events
 record versions of a resource's properties: as last deployed, and as the failed write tried to set them.
 
 For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 has proof, and 90 has no
-evidence. If neither the snapshot nor the events show the earlier value, 90 is in doubt.
+signal. If neither the snapshot nor the events show the earlier value, 90 is in doubt.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deploys.outdated_values import find_earlier_value, has_correct_hash
-from driftwarden.scan.snapshots.origin import DeployEvidence
+from driftwarden.scan.snapshots.origin import DeploySignal
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
-from driftwarden.scan.snapshots.values.deployments import build_stamp
+from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
 
 
 @dataclass(frozen=True)
-class FailureEvidenceFinder:
+class FailureSignalFinder:
     """Works on the differences of one resource. `snapshot` is from before the operation."""
 
     scanner: ResourceScanner
@@ -36,21 +36,21 @@ class FailureEvidenceFinder:
     result: ResourceScanResult
     snapshot: ResourceSnapshot | None
 
-    def find(self, item: Difference) -> DeployEvidence:
-        """Return the strongest evidence that the operation left a live value."""
+    def find(self, item: Difference) -> DeploySignal:
+        """Return the strongest signal that the operation left a live value."""
         is_deleted_resource = not item.path
         if is_deleted_resource:
             return self._find_for_deletion()
         earlier = find_earlier_value(item, self.result, self.snapshot, self.scanner.state)
-        if earlier is not DeployEvidence.NONE:
+        if earlier is not DeploySignal.NONE:
             return earlier
         if self._is_detached_for_deletion(item):
-            return DeployEvidence.DETACHED_FOR_DELETION
+            return DeploySignal.DETACHED_FOR_DELETION
         if any(self._matches_version(item, rescan) for rescan in self._version_scans):
-            return DeployEvidence.STACK_EVENT
+            return DeploySignal.STACK_EVENT
         if self._is_ruled_out(item):
-            return DeployEvidence.NONE
-        return DeployEvidence.FAILED_DEPLOY
+            return DeploySignal.NONE
+        return DeploySignal.FAILED_DEPLOY
 
     @property
     def _logical_id(self) -> str:
@@ -61,17 +61,17 @@ class FailureEvidenceFinder:
         """Whether the resource may have been deployed with other properties than the template's."""
         return self._logical_id in self.operation.uncertain
 
-    def _find_for_deletion(self) -> DeployEvidence:
+    def _find_for_deletion(self) -> DeploySignal:
         if self._logical_id in self.operation.undeleted | self.operation.uncreated:
-            return DeployEvidence.UNWANTED_RESOURCE
+            return DeploySignal.UNWANTED_RESOURCE
         # Some resources are located by their properties, such as a policy by its name. One that is intact
         # under the properties of a recorded version was not deleted.
         for rescan in self._version_scans:
             if rescan.live is not None and all(item.suppression for item in rescan.differences):
-                return DeployEvidence.STACK_EVENT
+                return DeploySignal.STACK_EVENT
         if self._may_have_other_id():
-            return DeployEvidence.FAILED_DEPLOY
-        return DeployEvidence.NONE
+            return DeploySignal.FAILED_DEPLOY
+        return DeploySignal.NONE
 
     def _may_have_other_id(self) -> bool:
         """Return whether the id comes from properties that the failed operation may not have applied."""

@@ -1,4 +1,4 @@
-"""A running deployment does not turn a value that the last scan found correct into a finding."""
+"""A running deploy does not turn a value that the last scan found correct into a finding."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_port_that_is_being_closed_is_a_gap_but_an_opened_port_alerts(
     assert "3389" in path
 
 
-def test_old_value_alerts_once_the_deployment_has_succeeded(
+def test_old_value_alerts_once_the_deploy_has_succeeded(
     account: Account, run_scanner: Scanner, bastion: Bastion
 ) -> None:
     stack = start_update(account, bastion.declare(443))

@@ -53,19 +53,19 @@ class StackUpdate:
     """The update of one deployed stack. `resources` has the change of each resource. Not thread-safe.
 
     Args:
-        new: What the deployment sends.
+        new: What the deploy sends.
         deployed: The stack as it is.
-        deployment: Has the live properties, and answers references to other stacks.
+        deploy: Has the live properties, and answers references to other stacks.
 
     Raises:
         StateUnreadable: The template cannot be evaluated. The methods can raise it too.
     """
 
-    def __init__(self, new: NewStack, deployed: DeployedStack, deployment: PlannedDeploy) -> None:
+    def __init__(self, new: NewStack, deployed: DeployedStack, deploy: PlannedDeploy) -> None:
         self.new = new
         self.deployed = deployed
         self.template = _select_template(new, deployed)
-        self._deployment = deployment
+        self._deploy = deploy
         self._state = deployed.state
         self._reasons = deployed.access.reasons
 
@@ -74,11 +74,11 @@ class StackUpdate:
             new,
             deployed,
             get_attribute=self._get_attribute,
-            get_export=lambda name: deployment.get_export(deployed, name),
+            get_export=lambda name: deploy.get_export(deployed, name),
             functions={"Fn::GetAZs": deployed.list_zones, "Fn::GetStackOutput": self._get_stack_output},
         )
         self._comparer = TemplateComparer(deployed, self._evaluator)
-        self.resources = ResourceChanges(new, deployed, self._evaluator, deployment.live[deployed.state.ref])
+        self.resources = ResourceChanges(new, deployed, self._evaluator, deploy.live[deployed.state.ref])
 
     def get_output(self, name: str) -> Any:
         """Return the value that an output will have. Raises `ValueUnavailable` if it is not declared."""
@@ -130,14 +130,14 @@ class StackUpdate:
     def _get_nested_output(self, logical_id: str, name: str) -> Any:
         ref = replace(self._state.ref, name=f"{self._state.ref.name}~{logical_id}")
         try:
-            return self._deployment.get_update(ref).get_output(name)
+            return self._deploy.get_update(ref).get_output(name)
         except (StateError, ValueUnavailable) as error:
             return mark_undetermined(self._reasons, f"output {name} of {logical_id}", error)
 
     def _get_stack_output(self, arguments: Any) -> Any:
         reference = OutputReference.parse(arguments, self.deployed.inputs.pseudo_parameters)
         try:
-            return self._deployment.get_stack_output(self.deployed, reference)
+            return self._deploy.get_stack_output(self.deployed, reference)
         except (StateError, ValueUnavailable) as error:
             return mark_undetermined(self._reasons, reference.label, error)
 
@@ -168,7 +168,7 @@ class PlannedDeploy:
     """Evaluates stacks on demand, so that a stack without findings costs nothing. Not thread-safe.
 
     Attributes:
-        roots: What the deployment sends to each root stack.
+        roots: What the deploy sends to each root stack.
         states: The stacks that are already deployed, including nested ones.
         live: Their live properties by logical id. They show which characters a deployed `?` stands for.
     """
@@ -277,7 +277,7 @@ def _wrap_deployed_state(state: StackState, access: AccountAccess) -> DeployedSt
 
 
 def _describe_nested(parent: StackUpdate, logical_id: str, child: DeployedStack) -> NewStack:
-    """Return what the deployment sends to a nested stack that remains in its parent.
+    """Return what the deploy sends to a nested stack that remains in its parent.
 
     Raises:
         StateUnreadable: The nested stack's new template is not available.

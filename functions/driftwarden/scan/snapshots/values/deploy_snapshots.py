@@ -1,6 +1,6 @@
 """Summarizes what a deploy left: which physical resource, with which declaration and undeclared values.
 
-`deploys/deployment_change.py` compares two such summaries.
+`deploys/deploy_change.py` compares two such summaries.
 
 A summary has the undeclared values of cdkd's capture and of the scanner's read, but only hashes of the
 declared ones.
@@ -21,7 +21,7 @@ from driftwarden.core.stacks import StateOrigin
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema.store import get_schema_date
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, DeployStamp, ResourceSnapshot
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot, DeployStamp, ResourceSnapshot
 from driftwarden.scan.snapshots.values.template_change import count_declared_fields
 from driftwarden.scan.snapshots.values.undeclared_values import drop_declared
 from driftwarden.secrets.by_path.aliases import get_aliases
@@ -49,7 +49,7 @@ def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
     )
 
 
-def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploymentSnapshot:
+def describe_deploy(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploySnapshot:
     """Summarize the template and capture of `encoder.record`. `read` has the other undeclared values."""
     record = encoder.record
     stamp = build_stamp(record, origin)
@@ -72,7 +72,7 @@ def describe_deployment(encoder: ValueEncoder, origin: StateOrigin, read: Proper
         undeclared |= {name: value for name, value in captured.items() if isinstance(value, Mapping)}
 
     read_by = "scanner" if record.cdkd_capture is None else "cdkd"
-    return DeploymentSnapshot(
+    return DeploySnapshot(
         **stamp.model_dump(),
         parts=parts,
         declared_fields=count_declared_fields(record),

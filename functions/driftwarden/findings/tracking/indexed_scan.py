@@ -66,7 +66,7 @@ class ScanInputs:
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 
-class ScanEvidence:
+class IndexedScan:
     """A scan's report and inputs, indexed by resource and path."""
 
     def __init__(self, document: ScanReport, inputs: ScanInputs | None = None) -> None:

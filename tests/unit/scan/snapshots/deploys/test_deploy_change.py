@@ -10,8 +10,8 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT
 from driftwarden.core.stacks import StateOrigin
-from driftwarden.scan.snapshots.deploys.deployment_change import DeploymentChange
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot
+from driftwarden.scan.snapshots.deploys.deploy_change import DeployChange
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
 from tests.support.scan.snapshots import BUCKET, FUNCTION, MONDAY, QUEUE, TIMEOUT, TUESDAY, Scan
@@ -25,10 +25,10 @@ def read(declared: Any, live: Any, kind: str = QUEUE, *, by_cdkd: bool = False, 
     return Scan(record, live, origin=StateOrigin(etag=str([declared, live])))
 
 
-def deploy(before: Scan, after: Scan, *edits: Difference, **stored: Any) -> DeploymentSnapshot:
+def deploy(before: Scan, after: Scan, *edits: Difference, **stored: Any) -> DeploySnapshot:
     findings = [record_open_finding(item.path, item, before.encoder) for item in edits]
     old = before.describe_deployment().model_copy(update=stored)
-    change = DeploymentChange(findings, old, after.describe_deployment(), after.encoder)
+    change = DeployChange(findings, old, after.describe_deployment(), after.encoder)
     return change.apply(after.result, after.scanner.context, after.origins)
 
 
@@ -128,9 +128,9 @@ class TestBothSources:
     def test_only_the_changed_declaration_is_stored_again(
         self, before: Any, after: Any, edits: Any, expected: Any, *, by_cdkd: bool
     ) -> None:
-        deployment = deploy(read(*before, by_cdkd=by_cdkd), read(*after, by_cdkd=by_cdkd), *edits)
+        deployed = deploy(read(*before, by_cdkd=by_cdkd), read(*after, by_cdkd=by_cdkd), *edits)
         is_absorbed = by_cdkd and expected.get("B") != after[1]["B"]
-        assert (deployment.undeclared_values, deployment.absorbed_paths) == (
+        assert (deployed.undeclared_values, deployed.absorbed_paths) == (
             expected,
             (("B",),) * is_absorbed,
         )
@@ -174,8 +174,8 @@ class TestCdkd:
     def test_first_capture_of_cdkd_is_compared_only_where_both_have_a_value(
         self, declared: Any, earlier: Any, edits: Any, *, is_absorbed: bool
     ) -> None:
-        deployment = deploy(read(declared, earlier), read(declared, {"A": 2}, by_cdkd=True), *edits)
-        assert bool(deployment.absorbed_paths) is is_absorbed
+        deployed = deploy(read(declared, earlier), read(declared, {"A": 2}, by_cdkd=True), *edits)
+        assert bool(deployed.absorbed_paths) is is_absorbed
 
     def test_property_that_the_scanner_reads_in_another_form_is_not_compared(self) -> None:
         before, after = (
@@ -193,8 +193,8 @@ def test_date_of_the_schemas_moves_only_with_an_update(
     declared: Any, deployed_at: Any, *, is_renewed: bool
 ) -> None:
     after = read(declared, declared, deployed_at=deployed_at)
-    deployment = deploy(read({}, {}, deployed_at=MONDAY), after, schema_date=date.min)
-    assert (deployment.schema_date != date.min) is is_renewed
+    deployed = deploy(read({}, {}, deployed_at=MONDAY), after, schema_date=date.min)
+    assert (deployed.schema_date != date.min) is is_renewed
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from botocore.model import ListShape, MapShape, Shape, StructureShape
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import list_types
-from driftwarden.resources.spec.evidence import UNDOCUMENTED
+from driftwarden.resources.spec.citations import UNDOCUMENTED
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 from scripts.generate.service_models import get_operation_model, load_service_model

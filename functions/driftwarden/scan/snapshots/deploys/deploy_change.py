@@ -26,7 +26,7 @@ from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.deploys.unexplained_values import UnexplainedValueFinder
 from driftwarden.scan.snapshots.origin import OriginFinder
-from driftwarden.scan.snapshots.storage.document import DeploymentSnapshot, OpenFinding
+from driftwarden.scan.snapshots.storage.document import DeploySnapshot, OpenFinding
 from driftwarden.scan.snapshots.values.edited_fields import undo_edited_fields
 from driftwarden.scan.snapshots.values.redeclared import exclude_open_finding, restore_open_elements
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
@@ -39,21 +39,21 @@ class _CorrectedValues(NamedTuple):
 
 
 @dataclass(frozen=True)
-class DeploymentChange:
-    """The stored and the current deployment of the resource `encoder.record`."""
+class DeployChange:
+    """The stored and the current deploy of the resource `encoder.record`."""
 
     open_findings: Sequence[OpenFinding]
-    old: DeploymentSnapshot
-    new: DeploymentSnapshot
+    old: DeploySnapshot
+    new: DeploySnapshot
     encoder: ValueEncoder
 
     def apply(
         self, result: ResourceScanResult, context: ComparisonContext, origins: OriginFinder
-    ) -> DeploymentSnapshot:
-        """Return the new deployment, with the earlier values that the deploy does not explain.
+    ) -> DeploySnapshot:
+        """Return the new deploy, with the earlier values that the deploy does not explain.
 
         Args:
-            result: The scan of the new deployment.
+            result: The scan of the new deploy.
             context: The resource's stack.
             origins: Decides which values the deploy explains.
         """

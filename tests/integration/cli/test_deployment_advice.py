@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.denials import advise_on_denied_read
-from driftwarden.core.installation import DEPLOYED_ENV_VAR
+from driftwarden.core.deployment_settings import DEPLOYED_ENV_VAR
 from driftwarden.fleet.deployment.lookup import FleetScanTarget
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
@@ -25,7 +25,7 @@ COMMANDS = (
 )  # fmt: skip
 
 
-@pytest.mark.usefixtures("config_file_installation")
+@pytest.mark.usefixtures("config_file_deployment")
 def test_denial_in_a_deployment_says_how_to_change_it() -> None:
     advice = advise_on_denied_read(["a:GetItem", "a:GetObject"], "")
     assert advice.endswith('"a:GetObject"]` in watched-stacks.toml, then run `make deploy`')
