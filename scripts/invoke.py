@@ -42,9 +42,9 @@ from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import ConfigurationError, DriftwardenError, UsageError
 from driftwarden.core.stacks import StackId, list_lineage
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment.lookup import Deployment, find_deployment, translate_aws_errors
-from driftwarden.fleet.deployment.scanners import find_stack_scanner
-from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.deployment.lookup import Deployment, find_deployment, translate_aws_errors
+from driftwarden.deployment.scanners import find_stack_scanner
+from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 
 SCANNER: Final = "scan_stack"

@@ -18,11 +18,11 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from driftwarden.cli.lookup import source_search
+from driftwarden.cloudtrail import event_history
 from driftwarden.core.deployment_settings import DEPLOYED_ENV_VAR
-from driftwarden.fleet.deployment import region_search
-from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
-from driftwarden.scan.cloudtrail import event_history
-from driftwarden.scan.read import quotas, scheduler
+from driftwarden.deployment import region_search
+from driftwarden.deployment.region_search import CACHE_ENV_VAR
+from driftwarden.read import quotas, scheduler
 from driftwarden.state.ownership import lookup
 
 # Let a failed assertion in a harness show its values. This must precede the first import of a harness.

@@ -20,7 +20,7 @@ from driftwarden.notifications.causes import Hold, compute_id
 from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.holds import CAUSE_INTERVAL
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
+from driftwarden.storage.keys import build_stack_path, parse_stack_paths
 from runtime.function import log_error, logger
 from runtime.inventory_cache import load_cached_inventory
 

@@ -25,6 +25,7 @@ from coordinate_fleet.schedule import DueScan, compute_deadline, group_scans, lo
 from coordinate_fleet.sender import FleetSender
 from coordinate_fleet.unmanaged import PlaceholderPlanner
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.cloudtrail.event_history import AUTHOR_TIME_LIMIT
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.safe_json import dumps
@@ -49,14 +50,13 @@ from driftwarden.fleet.discovery.inventory import (
 )
 from driftwarden.fleet.discovery.listing import StackListing
 from driftwarden.fleet.discovery.sources import StateSource
-from driftwarden.fleet.report.collect import StoredResults
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.display import format_levels
-from driftwarden.reports.storage.keys import build_fleet_key, build_run_key, build_stack_path
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_history import AUTHOR_TIME_LIMIT
 from driftwarden.scan.evaluate.rule_changes import ExclusionExtent, RuleChangeRecorder
 from driftwarden.state.control import open_control_store
+from driftwarden.status.collect import StoredResults
+from driftwarden.storage.keys import build_fleet_key, build_run_key, build_stack_path
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.display import format_levels
 from runtime.function import log_error, logger, redactor
 
 

@@ -2,7 +2,7 @@
 
 One invocation cannot list every region of hundreds of accounts. For such a fleet, the steps `accounts` and
 `list` run first and store their results, which `discover` then reads. A shard is the part of the accounts
-that one `list` step handles. Marks record which services had writes (see `scan/cloudtrail/marks.py`).
+that one `list` step handles. Marks record which services had writes (see `cloudtrail/marks.py`).
 """
 
 from __future__ import annotations
@@ -22,6 +22,10 @@ from coordinate_fleet.clients import create_discovery_clients, create_organizati
 from coordinate_fleet.event import FleetEnvironment, FleetEvent
 from coordinate_fleet.problems import redact_message
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.cloudtrail.attribution.operations import TrailRecord
+from driftwarden.cloudtrail.event_history import EventHistory
+from driftwarden.cloudtrail.event_sources import get_event_region
+from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
@@ -33,14 +37,10 @@ from driftwarden.fleet.discovery.marks import read_marks
 from driftwarden.fleet.discovery.member_accounts import refresh_accounts
 from driftwarden.fleet.discovery.organization import list_member_roles
 from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource, build_fleet_sources
-from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
-from driftwarden.reports.storage.organization import OrganizationAccounts
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.operations import TrailRecord
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.cloudtrail.event_sources import get_event_region
-from driftwarden.scan.cloudtrail.marks import RegionMarks
+from driftwarden.storage.corrupt import preserve_invalid
+from driftwarden.storage.keys import ORGANIZATION_KEY, build_fleet_key, build_run_key
+from driftwarden.storage.organization import OrganizationAccounts
+from driftwarden.storage.s3 import ReportBucket
 from driftwarden.unmanaged.creations import join_windows, list_creations
 from runtime.function import logger, redactor
 

@@ -10,7 +10,7 @@ from aws_lambda_powertools.metrics import Metrics, MetricUnit
 
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.stacks import StackId
-from driftwarden.fleet.report.document import GOOD, FleetReport
+from driftwarden.status.document import GOOD, FleetReport
 from runtime.metrics import NAMESPACE
 
 _SECONDS_PER_HOUR: Final = 3600

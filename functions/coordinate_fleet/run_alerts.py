@@ -18,11 +18,11 @@ from driftwarden.findings.health.outage import list_outage_stacks
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.fleet.report.document import StackRow
 from driftwarden.notifications.causes import compute_id
 from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_stack_path, parse_stack_paths
+from driftwarden.status.document import StackRow
+from driftwarden.storage.keys import build_stack_path, parse_stack_paths
 
 _SHORT_LIFE: Final = timedelta(days=7)
 MAX_OMITTED_FINDINGS: Final = 10_000

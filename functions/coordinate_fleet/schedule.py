@@ -14,6 +14,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from coordinate_fleet.event import FleetEvent
+from driftwarden.cloudtrail.event_sources import get_source_region, is_global_source
+from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, get_current_time, is_before
@@ -31,9 +33,7 @@ from driftwarden.fleet.discovery.comparison import InventoryChanges
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory, interleave
 from driftwarden.fleet.discovery.marks import list_marked_services
 from driftwarden.notifications.updates import has_due_updates
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_sources import get_source_region, is_global_source
-from driftwarden.scan.cloudtrail.marks import RegionMarks
+from driftwarden.storage.s3 import ReportBucket
 from runtime.function import logger
 from runtime.scan_event import is_scheduled_request
 

@@ -34,7 +34,7 @@ from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import RULE_FILE_FACTS, STATUS_PAGE_KEY, build_stack_path
+from driftwarden.storage.keys import RULE_FILE_FACTS, STATUS_PAGE_KEY, build_stack_path
 from runtime.function import log_error, logger
 from runtime.metrics import report_missing_subscriber
 

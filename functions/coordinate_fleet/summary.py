@@ -37,20 +37,20 @@ from driftwarden.core.formatting.timestamps import (
 from driftwarden.core.stacks import StackId
 from driftwarden.fleet.discovery.alert_state import AlertState, locate_alert_state
 from driftwarden.fleet.discovery.inventory import FleetMember, MemberAccounts, StackInventory
-from driftwarden.fleet.report.collect import load_fleet_rows
-from driftwarden.fleet.report.document import (
+from driftwarden.pages.missing import render_fleet_page
+from driftwarden.status.collect import load_fleet_rows
+from driftwarden.status.document import (
     FleetReport,
     StackRow,
     UnreadableLocation,
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.report.rows import add_default_owner, describe_omitted, mark_not_scanned
-from driftwarden.fleet.report.unwatched import find_unwatched_accounts, find_unwatched_buckets
-from driftwarden.reports.missing_page import render_fleet_page
-from driftwarden.reports.storage.conditional import build_unreadable_error
-from driftwarden.reports.storage.keys import STATUS_PAGE_KEY, build_fleet_key, build_run_key, build_stack_path
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.rows import add_default_owner, describe_omitted, mark_not_scanned
+from driftwarden.status.unwatched import find_unwatched_accounts, find_unwatched_buckets
+from driftwarden.storage.conditional import build_unreadable_error
+from driftwarden.storage.keys import STATUS_PAGE_KEY, build_fleet_key, build_run_key, build_stack_path
+from driftwarden.storage.s3 import ReportBucket
 from runtime.function import log_error
 from runtime.heartbeat import send_heartbeat
 from runtime.scan_event import is_scheduled_request

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from coordinate_fleet.event import FleetEvent
 from coordinate_fleet.problems import redact_message
+from driftwarden.cloudtrail.event_sources import get_event_region
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import (
@@ -33,9 +34,8 @@ from driftwarden.fleet.discovery.comparison import InventoryChanges
 from driftwarden.fleet.discovery.inventory import CreationSearch, FleetMember, StackInventory
 from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_sources import get_event_region
 from driftwarden.secrets.text.references import MASK
+from driftwarden.storage.s3 import ReportBucket
 from driftwarden.unmanaged.watchlist import (
     REVISION,
     WATCHED_TYPES,

@@ -13,7 +13,7 @@ from driftwarden.core.errors import GateError, StateBucketNotFound, StateNotFoun
 from driftwarden.core.finding_ids import describe_unknown_id, find_stack
 from driftwarden.core.stack_query import StackQuery, require_unique
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
-from driftwarden.reports.storage.keys import LATEST
+from driftwarden.storage.keys import LATEST
 from runtime.gate_events import RevertRequest
 from runtime.nested_stacks import list_descendants
 from runtime.revert_settings import RevertEnvironment

@@ -16,9 +16,9 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
+from driftwarden.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.core.errors import PublishError
-from driftwarden.reports.storage.s3 import AWS_ERRORS
-from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
+from driftwarden.storage.s3 import AWS_ERRORS
 from process_change_events.environment import ChangeEventEnvironment
 from process_change_events.requests import build_rescan_requests, list_regions, parse_message_bodies
 from process_change_events.routing import StackRouter

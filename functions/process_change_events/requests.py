@@ -14,11 +14,11 @@ from typing import Any, Final, TypeAlias
 
 from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSEvent, SQSRecord
 
-from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
-from driftwarden.scan.cloudtrail.change_events.matching import match_writes
-from driftwarden.scan.cloudtrail.change_events.queue import POSTPONED_KEY
-from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
-from driftwarden.scan.cloudtrail.event_sources import is_global_source
+from driftwarden.cloudtrail.attribution.events import ResourceWrite
+from driftwarden.cloudtrail.change_events.matching import match_writes
+from driftwarden.cloudtrail.change_events.queue import POSTPONED_KEY
+from driftwarden.cloudtrail.change_events.resource_index import ResourceIndex
+from driftwarden.cloudtrail.event_sources import is_global_source
 from runtime.function import logger
 from runtime.scan_event import ScanEvent
 

@@ -10,11 +10,11 @@ from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final, NamedTuple
 
+from driftwarden.cloudtrail.change_events.resource_index import ResourceIndex, parse_resource_index
 from driftwarden.core.errors import PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.fleet.discovery.inventory import build_scan_request
-from driftwarden.reports.storage.keys import RESOURCE_INDEXES, parse_stack_key
-from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex, parse_resource_index
+from driftwarden.storage.keys import RESOURCE_INDEXES, parse_stack_key
 from process_change_events.environment import ChangeEventEnvironment
 from runtime.inventory_cache import load_cached_inventory
 

@@ -6,8 +6,8 @@ from driftwarden.aws.error_codes import get_error_code
 from driftwarden.core.errors import PublishError
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.reports.storage.keys import build_fleet_key
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import build_fleet_key
+from driftwarden.storage.s3 import ReportBucket
 from runtime.function import logger
 
 _NOT_MODIFIED: Final = "304"

@@ -23,7 +23,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.rules.exclusions import Exclusion, drop_expired, find_exclusion
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE
-from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME, is_protected, list_parents
+from driftwarden.deployment.reverts import REVERT_ROLE_NAME, is_protected, list_parents
 from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.gate.iam.permission_check import RevertGrants
 from driftwarden.gate.stack_settings import RevertibleStack

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from driftwarden.aws.errors import find_fault, is_aws_unavailable
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.core.errors import (
     AwsUnavailable,
     RoleNotAssumed,
@@ -23,7 +24,6 @@ from driftwarden.findings.tracking.indexed_scan import ScanInputs
 from driftwarden.fleet.discovery.owners import get_owner_from_tag
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanReport
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from runtime.function import redactor
 from scan_stack.context import ScanContext
 from scan_stack.rules import RecordedRules
@@ -90,7 +90,7 @@ def build_report(context: ScanContext, report: StackReport, *, is_partial: bool 
 def _allows_revert(context: ScanContext, report: StackReport) -> bool:
     """Return whether to offer the gate's revert in a fleet that allows it. The gate checks this again."""
     # Imported lazily: the scanners of listed stacks do not need it.
-    from driftwarden.fleet.deployment.reverts import is_protected, is_role_missing
+    from driftwarden.deployment.reverts import is_protected, is_role_missing
 
     event = context.event
     environment = context.environment

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from driftwarden.core.arns import get_arn_account, get_arn_region
 from driftwarden.core.stacks import StackId
 from driftwarden.reports.document import ScanMetadata, ScannerInfo
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 

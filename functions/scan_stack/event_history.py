@@ -7,9 +7,9 @@ from functools import cache, partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.event_history import EventHistory
+from driftwarden.cloudtrail.record_cache import RecordCache, open_shared_cache
 from driftwarden.core.errors import PublishError
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.cloudtrail.record_cache import RecordCache, open_shared_cache
 from scan_stack.context import ScanContext
 
 _CACHE_SECONDS: Final = 10 * 60

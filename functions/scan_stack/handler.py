@@ -6,10 +6,10 @@ import json
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+from driftwarden.cloudtrail.event_history import AUTHOR_TIME_LIMIT
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import DriftwardenError, PublishError, StackNotWatched
 from driftwarden.core.exit_codes import DRIFTED
-from driftwarden.scan.cloudtrail.event_history import AUTHOR_TIME_LIMIT
 from runtime.environment import ScannerEnvironment
 from runtime.function import log_error, logger, run_with_redaction
 from runtime.heartbeat import send_heartbeat

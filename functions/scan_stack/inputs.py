@@ -5,16 +5,16 @@ from __future__ import annotations
 from datetime import timedelta
 from functools import partial
 
+from driftwarden.cloudtrail.change_events.queue import POSTPONE_MINUTES
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.evidence import Observation
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model import DeletedResource, ResourceState, StackState
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.tracking.indexed_scan import ScanInputs
-from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.secrets.text.references import MASK
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent

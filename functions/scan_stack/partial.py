@@ -16,6 +16,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.cloudtrail.attribution.events import ResourceWrite
+from driftwarden.cloudtrail.change_events.queue import POSTPONE_MINUTES, POSTPONED_KEY, send_to_queue
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, has_elapsed
 from driftwarden.core.stacks import SourceKind
@@ -27,8 +29,6 @@ from driftwarden.findings.storage.scan_lease import LeaseHeld
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.reports.document import ScanReport
-from driftwarden.scan.cloudtrail.attribution.events import ResourceWrite
-from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES, POSTPONED_KEY, send_to_queue
 from runtime.function import logger, redactor
 from runtime.scan_event import ScanEvent
 from scan_stack.context import ScanContext

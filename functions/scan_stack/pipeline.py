@@ -14,6 +14,8 @@ from functools import partial
 from typing import Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
+from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import NestedStateNotFound, PublishError, StateError, StateNotFound
 from driftwarden.core.findings import NO_FINDINGS_POLICY, StackReport
 from driftwarden.core.model import StackState
@@ -22,11 +24,8 @@ from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.core.stacks import StackRef, StateOrigin
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.health.storage import INDEX, LOCK, Storage
+from driftwarden.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.organization import load_members
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
@@ -37,6 +36,7 @@ from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from driftwarden.state.source import StackSource
+from driftwarden.storage.organization import load_members
 from runtime.function import logger, redactor
 from runtime.nested_stacks import find_nested_stacks
 from runtime.scan_event import ScanEvent
@@ -249,10 +249,7 @@ def _save_resource_index(context: ScanContext, state: StackState) -> list[Notice
     if context.event.changes_queue is None or context.event.is_event_scan:
         return []
     # Imported lazily: most stacks are only scanned on a schedule.
-    from driftwarden.scan.cloudtrail.change_events.resource_index import (
-        build_resource_index,
-        save_resource_index,
-    )
+    from driftwarden.cloudtrail.change_events.resource_index import build_resource_index, save_resource_index
 
     index = build_resource_index(state, account=context.stack.account, scanner=context.invocation.function)
     return save_resource_index(context.bucket, index)

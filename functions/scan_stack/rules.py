@@ -14,10 +14,10 @@ from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.notices.trusted_accounts import build_trust_notices
 from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_corrupt_prefix, build_rule_facts_key
 from driftwarden.scan.evaluate.rule_changes import RuleChangeRecorder
 from driftwarden.state.control import ControlStore, open_control_store
 from driftwarden.state.keys import ControlKeys
+from driftwarden.storage.keys import build_corrupt_prefix, build_rule_facts_key
 from runtime.function import log_error, redactor
 from scan_stack.context import ScanContext
 

@@ -7,11 +7,11 @@ fleet's run reads the resources of the services that had a write (`event.service
 
 from __future__ import annotations
 
+from driftwarden.cloudtrail.marks import list_resource_marks
 from driftwarden.core.model import StackState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.resources.registry import locate_in_parent
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan.cloudtrail.marks import list_resource_marks
 from runtime.scan_event import ScanEvent
 from scan_stack.partial import ScanSkipped
 

@@ -18,7 +18,7 @@ from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.saving import CHAT
 from driftwarden.notifications.sinks.updates import mark_delivered
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import SCAN_LOG
+from driftwarden.storage.keys import SCAN_LOG
 from runtime.function import log_error
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext

@@ -19,11 +19,10 @@ from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.findings.tracking.moves import list_previously_suppressed
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import mark_delivered
+from driftwarden.pages.missing import describe_page_error, render_missing_page
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.formats import FORMATS
-from driftwarden.reports.missing_page import describe_page_error, render_missing_page
-from driftwarden.reports.storage.latest import check_latest_report
 from driftwarden.scan.snapshots.store import SnapshotStore
+from driftwarden.storage.latest import check_latest_report
 from runtime.function import log_error, logger, redactor
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext
@@ -189,7 +188,10 @@ def _render_page(context: ScanContext, document: ScanReport, history: FindingHis
     is_linked = document.exit_status or document.findings or document.notices
     has_sinks = context.event.security_hub or context.event.event_bus
     if is_linked or has_sinks or any(map(history.is_open_or_unsent, history.findings)):
-        return FORMATS["html"]([document])
+        # Imported lazily: only HTML output needs the template engine.
+        from driftwarden.pages.report import render
+
+        return render([document])
     return None
 
 

@@ -8,21 +8,21 @@ from dataclasses import replace
 from functools import partial
 
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import PublishError
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import StackReport
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.findings.health.storage import WATCHLIST
 from driftwarden.findings.storage.store import StoredFacts, load_history
-from driftwarden.reports.storage.organization import load_members
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import BACKGROUND_SHARE, RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.quotas import BACKGROUND_SHARE, RateLimiter
 from driftwarden.scan.resource.withheld import acknowledge_withheld_reads
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import build_unreadable_report, scan_stacks
 from driftwarden.state.control import open_control_store
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
+from driftwarden.storage.organization import load_members
 from driftwarden.unmanaged import rating
 from driftwarden.unmanaged.authors import UnmanagedAuthorFinder
 from driftwarden.unmanaged.intake import admit_resources, restore_resources

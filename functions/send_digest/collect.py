@@ -23,7 +23,7 @@ from driftwarden.notifications.digest.lines import Digest, describe_change, desc
 from driftwarden.notifications.digest.problems import iter_open_problems
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import BatchPart, DigestState
-from driftwarden.reports.storage.keys import (
+from driftwarden.storage.keys import (
     DIGEST_QUEUE,
     HISTORIES,
     build_fleet_key,

@@ -12,7 +12,7 @@ from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.json_model import JsonModel
 from driftwarden.notifications.digest.lines import label_stacks
 from driftwarden.notifications.digest.state import DigestStateStore
-from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
+from driftwarden.storage.keys import DIGEST_STATE_KEY
 from runtime.environment import format_validation_error
 from runtime.function import logger, run_with_redaction
 from runtime.metrics import emit_deployment_metric

@@ -10,11 +10,11 @@ from driftwarden.core.stacks import StackId
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest
-from driftwarden.notifications.digest.page import render_digest_page
 from driftwarden.notifications.digest.state import DigestStateStore
 from driftwarden.notifications.sinks.chat import build_chat_message
 from driftwarden.notifications.sinks.sns import has_confirmed_subscriber, publish_alert, publish_to_chat
-from driftwarden.reports.storage.keys import build_digest_page_key
+from driftwarden.pages.digest import render_digest_page
+from driftwarden.storage.keys import build_digest_page_key
 from runtime.function import log_error
 from send_digest.collect import CHAT, Recipient
 from send_digest.environment import DigestEnvironment

@@ -13,18 +13,18 @@ from pydantic import Field, Json
 from driftwarden.core.errors import PublishError
 from driftwarden.core.json_model import JsonModel
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
-from driftwarden.fleet.deployment.status import StatusScope
 from driftwarden.pages.history import render_history_page
+from driftwarden.pages.missing import describe_page_error, render_missing_page
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.missing_page import describe_page_error, render_missing_page
-from driftwarden.reports.storage.keys import (
+from driftwarden.status.loader import StatusScope
+from driftwarden.storage.keys import (
     EVENT_CACHE_KEY,
     FLEETS,
     HISTORY_PAGE_KEY,
     STATUS_PAGE_KEY,
     parse_stack_paths,
 )
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from runtime.environment import FunctionEnvironment
 from runtime.function import log_error, logger, run_with_redaction
 from runtime.settings_layer import read_settings_layer

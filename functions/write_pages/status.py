@@ -11,12 +11,12 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.objects import list_log
-from driftwarden.fleet.deployment.status import StatusScope, collect_status
-from driftwarden.fleet.report.collect import StoredResults, check_age
-from driftwarden.fleet.report.document import FleetReport, StackRow, UnreadableLocation, build_fleet_report
-from driftwarden.fleet.report.rows import describe_omitted, mark_not_scanned
-from driftwarden.reports.storage.keys import SCAN_LOG
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.collect import StoredResults, check_age
+from driftwarden.status.document import FleetReport, StackRow, UnreadableLocation, build_fleet_report
+from driftwarden.status.loader import StatusScope, collect_status
+from driftwarden.status.rows import describe_omitted, mark_not_scanned
+from driftwarden.storage.keys import SCAN_LOG
+from driftwarden.storage.s3 import ReportBucket
 from runtime.function import log_error
 
 MAX_READS: Final = 400

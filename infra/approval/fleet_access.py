@@ -8,7 +8,7 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.core.deployment_settings import READER_ROLE_NAME
-from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
+from driftwarden.deployment.reverts import REVERT_ROLE_NAME
 
 from ..config.tables import ScheduledFleet
 from ..iam.fleet_reader import grant_account_read, list_local_bucket_arns

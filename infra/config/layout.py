@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from driftwarden.fleet.deployment.lookup import INITIAL_SCANNER_STACKS
+from driftwarden.deployment.lookup import INITIAL_SCANNER_STACKS
 
 from .models import DeploymentConfig
 from .tables import WatchedStack

@@ -14,7 +14,7 @@ from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.settings import TABLE_CONFIG
 from driftwarden.core.text_files import read_text
 from driftwarden.core.toml_file import parse_toml
-from driftwarden.fleet.deployment.lookup import has_own_name
+from driftwarden.deployment.lookup import has_own_name
 
 from .defaults import DeploymentDefaults
 from .tables import ScheduledFleet, StackTable, WatchedStack

@@ -12,7 +12,7 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.deployment_settings import is_template_reader
 from driftwarden.core.settings import RoleArn
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.reverts import is_protected
+from driftwarden.deployment.reverts import is_protected
 from driftwarden.fleet.discovery.sources import FleetDefinition
 
 from .common import CommonSettings

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from driftwarden.reports.storage.keys import RUNS
+from driftwarden.storage.keys import RUNS
 
 from ..shared.asl import (
     LAMBDA_INVOKE,

@@ -9,7 +9,7 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct
 
-from driftwarden.reports.storage.keys import RUNS
+from driftwarden.storage.keys import RUNS
 
 from ..iam.nag import suppress_wildcard_arns
 from ..iam.principals import allow_key_use, create_service_principal

@@ -14,8 +14,8 @@ from constructs import Construct
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.core.stacks import SourceKind
-from driftwarden.fleet.deployment.lookup import FleetScanTarget
-from driftwarden.reports.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
+from driftwarden.deployment.lookup import FleetScanTarget
+from driftwarden.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, build_fleet_key
 
 from ..config.layout import get_fleets_stack_name
 from ..config.models import DeploymentConfig

@@ -9,7 +9,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.stacks import SourceKind
-from driftwarden.reports.storage.keys import LATEST
+from driftwarden.storage.keys import LATEST
 
 from ..config.defaults import DeploymentDefaults
 from ..config.tables import StackTable, WatchedStack

@@ -10,7 +10,8 @@ from aws_cdk import aws_iam as iam
 
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix
-from driftwarden.reports.storage.keys import (
+from driftwarden.state.keys import ControlKeys, StateKeys
+from driftwarden.storage.keys import (
     DIGEST_QUEUE,
     OWNERSHIP,
     PAGES,
@@ -25,7 +26,6 @@ from driftwarden.reports.storage.keys import (
     build_snapshot_backup_key,
     build_snapshot_key,
 )
-from driftwarden.state.keys import ControlKeys, StateKeys
 
 from ..config.defaults import DeploymentDefaults
 from ..config.tables import WatchedStack

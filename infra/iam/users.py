@@ -12,7 +12,8 @@ from constructs import Construct
 
 from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, SCANNER_ALIAS, VIEWER_OUTPUT
 from driftwarden.core.stacks import SourceKind
-from driftwarden.reports.storage.keys import (
+from driftwarden.state.keys import ControlKeys, StateKeys
+from driftwarden.storage.keys import (
     ACCOUNTS,
     EVENTS,
     FLEETS,
@@ -23,7 +24,6 @@ from driftwarden.reports.storage.keys import (
     REPORTS,
     RULE_FILE_FACTS,
 )
-from driftwarden.state.keys import ControlKeys, StateKeys
 
 from ..config.tables import ScheduledFleet, WatchedStack
 from .cloudformation import ANY_STACK

@@ -19,7 +19,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment.lookup import translate_aws_errors
+from driftwarden.deployment.lookup import translate_aws_errors
 from driftwarden.state.cloudformation.api import is_missing_stack
 
 from .cdk_cli import INFRA_DIR, CdkCli

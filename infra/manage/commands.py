@@ -24,7 +24,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, DriftwardenError
 from driftwarden.core.stacks import StackId
-from driftwarden.fleet.deployment.lookup import (
+from driftwarden.deployment.lookup import (
     MEMBER_STACK,
     Deployment,
     FleetScanTarget,
@@ -32,7 +32,7 @@ from driftwarden.fleet.deployment.lookup import (
     describe_deployment,
     translate_aws_errors,
 )
-from driftwarden.fleet.deployment.region_search import RegionCache
+from driftwarden.deployment.region_search import RegionCache
 
 from ..config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
 from ..config.models import DeploymentConfig, load_config

@@ -14,8 +14,8 @@ from botocore.exceptions import ClientError
 from driftwarden.aws.error_codes import get_error_code
 from driftwarden.core.deployment_outputs import DEPLOYMENT_OUTPUT
 from driftwarden.core.property_paths import get_value
-from driftwarden.fleet.deployment.lookup import Deployment, translate_aws_errors
-from driftwarden.fleet.deployment.region_search import DescribedStack
+from driftwarden.deployment.lookup import Deployment, translate_aws_errors
+from driftwarden.deployment.region_search import DescribedStack
 
 _ROLLED_BACK: Final = "ROLLBACK_COMPLETE"
 _FAILED_CREATIONS: Final = (_ROLLED_BACK, "ROLLBACK_FAILED")

@@ -8,7 +8,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_events as events
 from aws_cdk import aws_iam as iam
 
-from driftwarden.fleet.deployment.lookup import MEMBER_STACK
+from driftwarden.deployment.lookup import MEMBER_STACK
 
 from ..config.defaults import DeploymentDefaults
 from ..iam.organization import FORWARDER_ROLE_PREFIX, FORWARDING_RULE

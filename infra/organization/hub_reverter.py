@@ -8,7 +8,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
 
-from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
+from driftwarden.deployment.reverts import REVERT_ROLE_NAME
 
 from ..approval.stack_access import build_revert_denies
 from ..config.models import DeploymentConfig

@@ -17,7 +17,7 @@ from aws_cdk import aws_iam as iam
 from constructs import Construct
 
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.fleet.deployment.lookup import MEMBER_STACK, ORGANIZATION_STACK
+from driftwarden.deployment.lookup import MEMBER_STACK, ORGANIZATION_STACK
 from driftwarden.fleet.discovery.organization import ORGANIZATION_ROLE_NAME
 
 from ..config.layout import is_whole_organization, list_stack_set_targets

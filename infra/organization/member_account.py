@@ -12,8 +12,8 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.deployment_settings import READER_ROLE_NAME
-from driftwarden.fleet.deployment.lookup import MEMBER_STACK
-from driftwarden.fleet.deployment.reverts import REVERT_ROLE_NAME
+from driftwarden.deployment.lookup import MEMBER_STACK
+from driftwarden.deployment.reverts import REVERT_ROLE_NAME
 
 from ..config.models import DeploymentConfig
 from ..iam.fleet_reader import grant_account_read, grant_security_hub_import

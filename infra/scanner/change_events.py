@@ -14,7 +14,7 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.core.arns import get_arn_account
-from driftwarden.reports.storage.keys import RESOURCE_INDEXES, build_fleet_key
+from driftwarden.storage.keys import RESOURCE_INDEXES, build_fleet_key
 
 from ..assets.settings_layer import add_settings
 from ..config.tables import ScheduledFleet, WatchedStack

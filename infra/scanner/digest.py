@@ -16,7 +16,7 @@ from constructs import Construct
 
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT
 from driftwarden.notifications.digest.state import MAX_DIGEST_INTERVAL
-from driftwarden.reports.storage.keys import (
+from driftwarden.storage.keys import (
     DIGEST_PAGES,
     DIGEST_QUEUE,
     DIGEST_STATE_KEY,

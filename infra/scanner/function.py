@@ -16,7 +16,7 @@ from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
 from driftwarden.core.stacks import SourceKind
-from driftwarden.fleet.deployment.lookup import has_own_name
+from driftwarden.deployment.lookup import has_own_name
 
 from ..config.tables import WatchedStack
 from ..iam.assets import grant_stack_asset_reads

@@ -12,7 +12,7 @@ from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
 from driftwarden.core.deployment_outputs import PAGES_OUTPUT
-from driftwarden.reports.storage.keys import (
+from driftwarden.storage.keys import (
     EVENT_CACHE_KEY,
     EVENTS,
     FLEETS,

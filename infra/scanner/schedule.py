@@ -14,7 +14,7 @@ from aws_cdk import aws_scheduler as scheduler
 from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
-from driftwarden.fleet.deployment.lookup import ScanTarget, StackScanTarget
+from driftwarden.deployment.lookup import ScanTarget, StackScanTarget
 
 from ..config.common import CommonSettings
 from ..config.cron import MAX_WINDOW_MINUTES, compute_intervals, compute_max_interval

@@ -11,7 +11,7 @@ from aws_cdk import aws_kms as kms
 from aws_cdk import aws_s3 as s3
 from constructs import Construct
 
-from driftwarden.reports.storage.keys import EVENTS, PAGES, REPORTS, RUNS
+from driftwarden.storage.keys import EVENTS, PAGES, REPORTS, RUNS
 
 from ..iam.nag import suppress_findings
 

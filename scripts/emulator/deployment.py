@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from driftwarden.core.stacks import StackId, StackRef
-from driftwarden.reports.storage.keys import build_latest_key
+from driftwarden.storage.keys import build_latest_key
 from scripts.emulator.assembly import install, pack
 from scripts.emulator.server import ACCOUNT, REGION, ROOT, Emulator
 

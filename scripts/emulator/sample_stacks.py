@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ResourceState
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 
 STATE_BUCKET: Final = f"cdkd-state-{ACCOUNT}"

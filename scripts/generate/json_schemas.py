@@ -12,11 +12,11 @@ from pydantic import BaseModel
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.log.event import FindingEvent
-from driftwarden.fleet.report.document import FleetReport
 from driftwarden.gate import documents
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.sinks.eventbridge import EventDetail
 from driftwarden.reports.document import ScanReport
+from driftwarden.status.document import FleetReport
 
 DOCUMENT_MODELS: Final[dict[str, type[VersionedModel]]] = {
     "plan": documents.PlanDocument,

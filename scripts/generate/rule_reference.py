@@ -7,11 +7,11 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
-from driftwarden.compare.severity.catalog import list_coded_severities
-from driftwarden.compare.severity.deletions import DELETION_RULES
-from driftwarden.compare.severity.rule import BuiltinRule
-from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.severity import Severity
+from driftwarden.severity.catalog import list_coded_severities
+from driftwarden.severity.deletions import DELETION_RULES
+from driftwarden.severity.rule import BuiltinRule
+from driftwarden.severity.rules import RULES
 
 TARGET: Final = Path(__file__).resolve().parents[2] / "docs/reference/severity-rules.md"
 

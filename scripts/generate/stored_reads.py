@@ -28,18 +28,18 @@ from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
 from driftwarden.core.model import ABSENT, LiveResource, Outcome, ResourceState
 from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
+from driftwarden.properties.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.context import ReadContext
+from driftwarden.read.engine import read_declared_type
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources import registry
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_TYPE
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.engine import read_declared_type
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import build_uncompared_result
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from scripts.generate.field_coverage import SPECIAL_TEXTS, TEXTS, build_full_template

@@ -14,10 +14,10 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import ReadResult, ResourceState
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.quotas import RateLimiter
 from scripts.generate.service_models import build_full_response
 
 PHYSICAL_IDS = {

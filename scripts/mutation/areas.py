@@ -13,7 +13,7 @@ AREAS: Final = {
     "safeguards": ("driftwarden/remediation/safeguards", "driftwarden/scan/resource/trusted_values.py"),
     "redaction": ("driftwarden/secrets",),
     "snapshots": ("driftwarden/scan/snapshots",),
-    "cloudtrail": ("driftwarden/scan/cloudtrail",),
+    "cloudtrail": ("driftwarden/cloudtrail",),
     "findings": ("driftwarden/findings",),
     "notifications": ("driftwarden/notifications",),
     "unmanaged": ("driftwarden/unmanaged",),

@@ -10,8 +10,8 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import Item
+from driftwarden.storage.s3 import AWS_ERRORS
 from infra.manage.bootstrap import BOOTSTRAP_STACK
 from infra.manage.commands import stop_executions
 from scripts.demo.walkthrough import ProgressPrinter

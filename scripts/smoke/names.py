@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from driftwarden.core.errors import UsageError
-from driftwarden.fleet.deployment.lookup import INITIAL_SCANNER_STACKS
+from driftwarden.deployment.lookup import INITIAL_SCANNER_STACKS
 
 NAME_PATTERN: Final = r"dw(?:smoke|sample|access)-[0-9a-f]{10}"
 """Matches the start of the name of each stack of any run."""

@@ -15,7 +15,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import NO_OTHER_STACKS
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.scan.resource.jobs import select_resources
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings

@@ -13,7 +13,7 @@ import botocore
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
 from driftwarden.version import __version__
 from scripts.smoke.names import RunNames
 from scripts.smoke.redaction import redact_report

@@ -17,15 +17,15 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.stacks import SourceKind, StackId
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
-from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
+from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.gate.client import PlanStatus
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.latest import load_latest_report
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.sources import open_source
 from driftwarden.scan.stack import scan_stacks
+from driftwarden.storage.latest import load_latest_report
 from infra.config.models import load_config
 from infra.manage.cdk_cli import CdkCli, CdkFailed
 from infra.manage.commands import DeployOptions, run_deploy

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.state.cloudformation.api import Item, is_missing_stack
+from driftwarden.storage.s3 import AWS_ERRORS
 from scripts.polling import poll
 
 _TIMEOUT_SECONDS: Final = 3600

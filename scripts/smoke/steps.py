@@ -6,7 +6,7 @@ from functools import wraps
 from typing import Any, Protocol, TypeVar, cast
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
 
 
 class StepRunner(Protocol):

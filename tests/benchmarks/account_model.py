@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
-from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, RateLimiter, get_quota
+from driftwarden.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, RateLimiter, get_quota
 from tests.support.faults.quotas import QuotaBucket, ServiceQuota
 from tests.support.scan.lower_bound import Requests
 

@@ -17,7 +17,7 @@ from botocore.client import BaseClient
 
 from coordinate_fleet.handler import handler as coordinate
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.reports.storage.keys import HISTORIES, LATEST
+from driftwarden.storage.keys import HISTORIES, LATEST
 from process_change_events.handler import handler as route
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support import clock
@@ -133,7 +133,7 @@ class Region:
         self._writes: list[tuple[datetime, str]] = []
         for name, value in self._create_hub(emulator).items():
             patch.setenv(name, value)
-        patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        patch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         for name in self.names:
             self._stacks.create_stack(
                 StackName=name, TemplateBody=build_template(name, 30), Capabilities=["CAPABILITY_IAM"]

@@ -13,9 +13,9 @@ from typing import Any, Final, TypeAlias
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from scripts.emulator.server import REGION
 
 _TRUST: Final = json.dumps(

@@ -15,7 +15,7 @@ import pytest
 
 from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import SourceKind
-from driftwarden.scan.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
+from driftwarden.read.quotas import BACKGROUND_SHARE, INTERACTIVE_SHARE
 from infra.config.cron import compute_max_interval
 from infra.config.defaults import DeploymentDefaults
 from infra.config.tables import ScheduledFleet, WatchedStack

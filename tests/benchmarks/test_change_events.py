@@ -17,13 +17,13 @@ from typing import Any, Final
 import pytest
 from botocore.client import BaseClient
 
+from driftwarden.cloudtrail.change_events.queue import POSTPONE_MINUTES
+from driftwarden.cloudtrail.change_events.resource_index import build_resource_index
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.schedule import SLOTS_PER_REGION
-from driftwarden.reports.storage.keys import build_resource_index_key
-from driftwarden.scan.cloudtrail.change_events.queue import POSTPONE_MINUTES
-from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
-from driftwarden.scan.read.quotas import BACKGROUND_SHARE
+from driftwarden.read.quotas import BACKGROUND_SHARE
+from driftwarden.storage.keys import build_resource_index_key
 from infra.scanner.alert_queue import ALERT_WINDOW_SECONDS
 from infra.scanner.change_events import BATCH_SIZE, BATCH_WINDOW_SECONDS
 from process_change_events.handler import handler as route

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 
 RESOURCES = 5_000
 PROPERTIES = 40

@@ -18,8 +18,8 @@ import botocore.endpoint
 import pytest
 
 from driftwarden.core.stacks import SourceKind
+from driftwarden.read import quotas
 from driftwarden.reports.document import ScanReport
-from driftwarden.scan.read import quotas
 from driftwarden.scan.snapshots.store import SnapshotStore
 from runtime.scan_event import ScanEvent
 from scan_stack.comparison import Comparison

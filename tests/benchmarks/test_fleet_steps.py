@@ -26,13 +26,13 @@ from driftwarden.core.finding_ids import compute_finding_id, compute_finding_key
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.fleet.discovery.inventory import build_scan_request
-from driftwarden.fleet.report.collect import _ROW_FORMAT
-from driftwarden.fleet.report.document import StackRow, build_fleet_report
-from driftwarden.fleet.report.rows import build_row
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR
 from driftwarden.notifications.digest.queue import ChangeBatch
 from driftwarden.notifications.digest.state import DigestState
-from driftwarden.reports.storage.keys import (
+from driftwarden.status.collect import _ROW_FORMAT
+from driftwarden.status.document import StackRow, build_fleet_report
+from driftwarden.status.rows import build_row
+from driftwarden.storage.keys import (
     DIGEST_PAGES,
     DIGEST_QUEUE,
     DIGEST_STATE_KEY,

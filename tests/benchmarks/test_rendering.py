@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.reports.builder import build_scan_report
-from driftwarden.reports.formats import FORMATS
 from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.reports.builders import make_report, make_resource
 from tests.support.reports.fixtures import make_scan_metadata

@@ -13,17 +13,17 @@ from typing import Any, Final
 
 import pytest
 
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.findings.storage.store import StoredFacts
+from driftwarden.pages import report as report_page
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.formats import html
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.s3 import ReportBucket
 from scan_stack import alerts, sinks, storage
 from scan_stack.comparison import Comparison
 from scripts.emulator.server import ACCOUNT, Emulator
@@ -45,7 +45,7 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("attribution", AuthorFinder, "find"),
     ("delivery", sinks, "export_findings"),
     ("delivery", alerts, "send_alerts"),
-    ("page", html, "render"),
+    ("page", report_page, "render"),
 )
 
 

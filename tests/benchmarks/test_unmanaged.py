@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.scan.cloudtrail import event_history
+from driftwarden.cloudtrail import event_history
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
 from tests.support.memory.unmanaged import TERRAFORM, CreationFleet
 

@@ -13,7 +13,7 @@ import pytest
 
 from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
 from driftwarden.core.stacks import SourceKind, StackId
-from driftwarden.reports.storage.keys import build_history_key
+from driftwarden.storage.keys import build_history_key
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, Emulator

@@ -7,7 +7,7 @@ import sys
 from typing import Any, Final
 
 from driftwarden.notifications.digest.queue import ChangeBatch
-from driftwarden.reports.storage.keys import DIGEST_QUEUE
+from driftwarden.storage.keys import DIGEST_QUEUE
 from infra.config.models import load_config
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import Inbox

@@ -30,6 +30,7 @@ RUN_FIRST: Final = (
     "integration/notifications",
     "integration/gate",
     "integration/scan",
+    "integration/read",
 )
 """Files and folders below `tests`. Files that wait for the emulator alternate with files that use the CPU."""
 

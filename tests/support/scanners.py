@@ -10,13 +10,13 @@ from typing import Any
 from unittest.mock import patch
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.findings import DriftPolicy, StackReport, UndeclaredMode
 from driftwarden.core.model import Acceptance, LiveResource, Properties, ResourceState, StackState
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings

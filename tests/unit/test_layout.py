@@ -44,6 +44,13 @@ def test_folders_are_named_after_packages(level: str) -> None:
     assert unknown <= FOLDERS_WITHOUT_A_PACKAGE
 
 
+def test_architecture_page_lists_each_package() -> None:
+    page = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
+    table = page.partition("| Stage |")[2].partition("\n\n")[0]
+    packages = {path.parent.name for path in ROOT.glob("functions/driftwarden/*/__init__.py")}
+    assert set(re.findall(r"\| `(\w+)` \|", table)) == packages
+
+
 def test_mutation_tests_exist() -> None:
     assert [name for name in areas.TESTS if not (ROOT / name).exists()] == []
 

@@ -7,5 +7,5 @@
 - `responses/` proposes and applies acceptances and ignore rules, and starts scans.
 - `lookup/` finds the stacks, resources and findings that a command line names.
 - `output/` redacts and prints the results.
-- `ui/` has the server and the pages of `driftwarden ui`.
+- `ui/` has the server of `driftwarden ui`. Its views and templates are in `pages`.
 """

@@ -14,8 +14,8 @@ from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, Depl
 from driftwarden.state.bucket import find_bucket
 
 if TYPE_CHECKING:
-    from driftwarden.fleet.deployment.lookup import Deployment
-    from driftwarden.reports.storage.s3 import ReportBucket
+    from driftwarden.deployment.lookup import Deployment
+    from driftwarden.storage.s3 import ReportBucket
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class DeploymentLookup:
     def open_reports_bucket(self, name: str | None, clients: Clients) -> ReportBucket:
         """Return the bucket `name`, read with `clients`, or else the deployment's. Raises like `find`."""
         # Imported lazily: a plain scan of a cdkd stack does not need it.
-        from driftwarden.reports.storage.s3 import ReportBucket
+        from driftwarden.storage.s3 import ReportBucket
 
         if not name:
             return self.find().reports
@@ -72,7 +72,7 @@ class DeploymentLookup:
     @cached_property
     def _result(self) -> Deployment | ConfigurationError:
         # Imported lazily: it is slow to load, and a plain scan of a cdkd stack does not need it.
-        from driftwarden.fleet.deployment.lookup import find_deployment
+        from driftwarden.deployment.lookup import find_deployment
 
         errors = []
         for clients in self.accounts:

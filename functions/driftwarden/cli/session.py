@@ -28,7 +28,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.ownership.lookup import OwnershipOptions

@@ -11,13 +11,10 @@ Each folder imports only those below it:
 
     owners/     Finds the live values and children that another stack or a controller sets.
     differ/     Walks the expected and live properties, and yields their differences.
-    severity/   Rates a difference.
     values/     Decides whether two forms of a value are equivalent.
     declared/   Looks up, aligns and validates the values that a template declares.
-    rules/      Looks up the rules and the context with which a property is compared.
-    canonical/  Converts values to a canonical form.
 """
 
-from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.properties.rules.context import ComparisonContext
 
 __all__ = ["ComparisonContext"]  # Only for scripts outside this repository.

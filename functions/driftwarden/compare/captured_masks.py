@@ -11,10 +11,10 @@ from typing import Any
 
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT
 from driftwarden.core.pairing import pair_matching
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.rules.properties import PropertyContext
 
 _MASK = "***"
 

@@ -15,15 +15,9 @@ from difflib import SequenceMatcher
 from functools import cache, cached_property, partial
 from typing import Any, Final, TypeAlias
 
-from driftwarden.compare.canonical.document import is_json, try_parse_json
-from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.canonical.policy import is_policy, is_statement, normalize_policy
 from driftwarden.compare.differ.list_order import ignores_order
 from driftwarden.compare.differ.undeclared import GENERATED_ID, UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer, get_document_context
-from driftwarden.compare.rules.elements import is_list_element
-from driftwarden.compare.rules.explain import record_decisions
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.documents import parse_documents
 from driftwarden.core.changed_fields import (
     NO_INDEX,
@@ -48,6 +42,12 @@ from driftwarden.core.pairing import (
 )
 from driftwarden.core.property_paths import get_value, iter_leaves, replace_value
 from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.properties.canonical.document import is_json, try_parse_json
+from driftwarden.properties.canonical.equality import is_canonically_equal
+from driftwarden.properties.canonical.policy import is_policy, is_statement, normalize_policy
+from driftwarden.properties.rules.elements import is_list_element
+from driftwarden.properties.rules.explain import record_decisions
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.siblings import list_or_empty
 
 OMITTED_KINDS: Final = (FieldKind.UNDECLARED, FieldKind.UNCERTAIN)

@@ -18,12 +18,12 @@ from driftwarden.compare.differ.undeclared import diff_undeclared, find_undeclar
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.compare.owners.ownership import apply_ownership
-from driftwarden.compare.rules.blocks import is_empty
-from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
-from driftwarden.compare.rules.explain import PathDecision, record_decision, record_decisions
 from driftwarden.core.answer import NO, YES
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ForeignResource, OtherStacks, ResourceState
+from driftwarden.properties.rules.blocks import is_empty
+from driftwarden.properties.rules.context import ComparisonContext, ComparisonResult
+from driftwarden.properties.rules.explain import PathDecision, record_decision, record_decisions
 
 
 def compare(

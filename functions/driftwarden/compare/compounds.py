@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.resources.registry import get_compound
 from driftwarden.resources.spec.compound import Compound
 

@@ -15,15 +15,15 @@ from functools import cache
 from itertools import chain, takewhile
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.compare.declared.template import is_declared
-from driftwarden.compare.rules.blocks import is_disabled, is_empty, is_false_or_empty
-from driftwarden.compare.rules.name_rules import DEPLOY_INPUT
-from driftwarden.compare.rules.properties import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.properties.canonical.scalars import stringify_scalar
+from driftwarden.properties.rules.blocks import is_disabled, is_empty, is_false_or_empty
+from driftwarden.properties.rules.name_rules import DEPLOY_INPUT
+from driftwarden.properties.rules.properties import PropertyContext, get_record_context, to_wildcard_path
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import get_schema, list_editable_paths
 

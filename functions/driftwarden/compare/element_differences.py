@@ -12,13 +12,13 @@ from typing import Any
 
 from driftwarden.compare.differ.undeclared import UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.elements import has_elements, index_elements, is_reordered
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.pairing import ListIndex, find_unmatched
+from driftwarden.properties.rules.elements import has_elements, index_elements, is_reordered
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
 

@@ -13,12 +13,12 @@ from driftwarden.compare.comparison import compare
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.element_differences import split_difference
 from driftwarden.compare.owners.ownership import OwnerFinder
-from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
-from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind, Suppression, SuppressionKind
 from driftwarden.core.model import Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.context import ComparisonContext, ComparisonResult
+from driftwarden.properties.rules.explain import PathDecision
 
 
 def find_differences(

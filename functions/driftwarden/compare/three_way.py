@@ -13,17 +13,17 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.comparison import compare
 from driftwarden.compare.declared.template import mark_unknown_values
-from driftwarden.compare.rules.blocks import is_false_or_empty
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext, get_record_context, get_root_context
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_nodes
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.blocks import is_false_or_empty
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext, get_record_context, get_root_context
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.spec.tags import is_tag_property
 
 

@@ -14,16 +14,16 @@ from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.undeclared import is_renamed_field
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.controllers import apply_controllers
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property, index_elements, unwrap_pair
-from driftwarden.compare.rules.properties import PropertyContext
-from driftwarden.compare.severity.unsafe import is_unsafe_value
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, is_within, overlaps
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property, index_elements, unwrap_pair
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.severity.unsafe import is_unsafe_value
 
 _KEYWORD: Final = re.compile(r"[\w:.*/-]{1,32}")
 """The rules name flags, enum values and address ranges. Longer text is the user's own."""

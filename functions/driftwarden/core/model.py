@@ -13,7 +13,7 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.stacks import StackRef, StateOrigin
 
 PropertyPath: TypeAlias = tuple[str | int, ...]
-"""A property path, as map keys, element keys (see `compare/rules/elements.py`) and list indexes."""
+"""A property path, as map keys, element keys (see `properties/rules/elements.py`) and list indexes."""
 
 Properties: TypeAlias = Mapping[str, Any]
 

@@ -5,8 +5,8 @@ from datetime import timedelta
 from pydantic import Field
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.change_events.queue import send_to_queue
 from driftwarden.core.json_model import LenientModel
-from driftwarden.scan.cloudtrail.change_events.queue import send_to_queue
 
 
 class AlertRequest(LenientModel):

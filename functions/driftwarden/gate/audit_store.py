@@ -36,9 +36,9 @@ from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference
 from driftwarden.remediation.model.hashes import compute_hash
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.reports.description import FindingView
-from driftwarden.reports.storage.conditional import put_if_unchanged
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.conditional import put_if_unchanged
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import FindingView
 
 M = TypeVar("M", bound=VersionedModel)
 

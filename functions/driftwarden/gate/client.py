@@ -28,7 +28,7 @@ from driftwarden.core.errors import (
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import LenientModel
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.lookup import Deployment, find_deployment
+from driftwarden.deployment.lookup import Deployment, find_deployment
 from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, RunOutcome, RunStatus
@@ -36,9 +36,9 @@ from driftwarden.gate.execution_verifier import ExecutionVerifier
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, build_run_name
-from driftwarden.reports.description import FindingView
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import FindingView
 
 _OUTPUTS: Final = {
     "reports": "ReportsBucket",

@@ -28,9 +28,9 @@ from driftwarden.gate.documents import (
 from driftwarden.gate.keys import build_outcome_key, build_run_id
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.reports.sentence import summarize_for_log
-from driftwarden.reports.storage.keys import GATE_LOG
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import GATE_LOG
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.sentence import summarize_for_log
 
 _REQUEST: Final = "-1-request"
 _APPROVAL: Final = "-2-approval"

@@ -15,13 +15,7 @@ from driftwarden.core.errors import GateError, PlanMismatch, StateConflict
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.property_paths import overlaps
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.documents import (
-    Decision,
-    PlanDocument,
-    ResourceRevertResult,
-    SentChange,
-    shorten_id,
-)
+from driftwarden.gate.documents import Decision, PlanDocument, ResourceRevertResult, SentChange, shorten_id
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.revalidation import Revalidator
 from driftwarden.gate.scope import build_selector, limit_scan
@@ -33,8 +27,8 @@ from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_al
 from driftwarden.remediation.model.plan import PlanContent, PlanEntry, PlanScope
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
-from driftwarden.reports.description import ResourceName
 from driftwarden.scan.stack import StackScanDetails
+from driftwarden.wording.description import ResourceName
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 
 from driftwarden.core.stacks import StackRef
-from driftwarden.reports.storage.keys import OUTCOMES, encode_segment
+from driftwarden.storage.keys import OUTCOMES, encode_segment
 
 
 def build_plan_key(ref: StackRef, plan_id: str) -> str:

@@ -14,9 +14,9 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.remediation.plan.partners import CompletedRequest
 from driftwarden.remediation.plan.selection import select_paths
-from driftwarden.reports.description import describe_suppression
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.stack import StackScanDetails
+from driftwarden.wording.description import describe_suppression
 
 
 def resolve_findings(ids: Sequence[str], scan: StackScanDetails) -> list[Finding]:

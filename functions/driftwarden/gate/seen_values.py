@@ -17,9 +17,9 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.value_hashes import has_keyed_hash
 from driftwarden.remediation.model.hashes import compute_redacted_hash
 from driftwarden.remediation.plan.partners import HistoryLoader
-from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.skipped_ids import list_ended_ids
 from driftwarden.scan.snapshots.open_findings.live_values import is_comparable
+from driftwarden.wording.display import format_location
 
 _MAX_LISTED = 10
 

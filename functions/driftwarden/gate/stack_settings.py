@@ -12,7 +12,7 @@ from driftwarden.core.errors import GateError
 from driftwarden.core.findings import UndeclaredMode
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.reverts import is_role_missing
+from driftwarden.deployment.reverts import is_role_missing
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
@@ -21,7 +21,6 @@ from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.sender import RevertTimeouts
-from driftwarden.reports.display import format_location
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.scan.settings import ScanSettings, SnapshotComparer
 from driftwarden.scan.sources import open_source
@@ -33,6 +32,7 @@ from driftwarden.state.keys import StateKeys
 from driftwarden.state.lock import LockOperation
 from driftwarden.state.ownership.lookup import FUNCTION_TIMEOUT, OwnershipOptions
 from driftwarden.state.source import StackSource
+from driftwarden.wording.display import format_location
 
 # Must fit within Lambda's 15-minute timeout.
 _TIMEOUTS: Final = RevertTimeouts(poll_delays=(1, 2, 3, 5, *([10.0] * 45)))

@@ -11,8 +11,6 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.elements import get_property, has_elements, has_pairs, is_list_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
@@ -25,6 +23,8 @@ from driftwarden.keep.stack_names.identifiers import DISTINCTIVE
 from driftwarden.keep.values.declared_values import find_unset_block, to_declared_value
 from driftwarden.keep.values.merge import DeclarationMerger
 from driftwarden.keep.values.pairing import wrap_in_list
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.elements import get_property, has_elements, has_pairs, is_list_element
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import DeclaredBy

@@ -15,7 +15,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_element, iter_differing_elements, unwrap_pair
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
@@ -45,6 +44,7 @@ from driftwarden.keep.values.eligibility import (
     check_variables,
 )
 from driftwarden.keep.values.planning import ValuePlanner
+from driftwarden.properties.rules.elements import get_element, iter_differing_elements, unwrap_pair
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.findings import mask_value

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.redacted import NO_VALUE, Redacted
@@ -21,10 +20,11 @@ from driftwarden.keep.patch import Patcher
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import KeepCandidate, check_candidate, check_stack
-from driftwarden.reports.display import format_location
+from driftwarden.properties.rules.elements import get_element
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.state.cloudformation.loader import StackLoader
+from driftwarden.wording.display import format_location
 
 _MAX_NAMES: Final = 10
 

@@ -15,7 +15,7 @@ Each message to the urgent topic opens an incident (`incidents.py`). `deliver` s
 the message, so a retry has the same name. It sends the end once no member is urgent (`urgent.py`). If S3
 rejects an incident, the scan lease or the histories of its stacks keep it until the next delivery.
 
-A revision also records its author. `AuthorFinder` in `scan/cloudtrail/attribution/` is the only lookup, and
+A revision also records its author. `AuthorFinder` in `cloudtrail/attribution/` is the only lookup, and
 the `who` of reports and alerts is derived from its result. `timing.py` alone decides between an alert and the
 digest. It uses the authors in the `sent` of the fleet, or of the listed stack and its `AccountFacts`
 (`known_authors.py`).
@@ -33,7 +33,7 @@ approval gate sends its own messages.
 
 These files decide between an alert and the digest:
 
-- How severe is it? `compare/severity/classify.py`.
+- How severe is it? `severity/classify.py`.
 - Is it a new value or an end, and who made it? `apply_scan` in `findings/lifecycle.py`, and
   `findings/authors/recording.py`
 - Is it held? For a deploy: `findings/tracking/revisions.py`. For CloudTrail: `findings/authors/waiting.py`.

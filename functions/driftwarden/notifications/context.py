@@ -12,8 +12,8 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Route
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.location import ReportLocation
 
 
 class StoredReport(NamedTuple):

@@ -18,7 +18,7 @@ from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route, Update, compute_id
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
 from driftwarden.notifications.situation import LoadedFacts
-from driftwarden.reports.storage.keys import build_stack_path, encode_segment
+from driftwarden.storage.keys import build_stack_path, encode_segment
 
 _NO_STACK: Final = ""
 """The `IncidentMember.stack` of a fact of a fleet, an account or a rule file."""

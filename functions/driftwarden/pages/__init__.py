@@ -1,4 +1,5 @@
-"""Lays out the status and the history of all stacks. The pages in S3 and `driftwarden ui` share these views.
+"""All HTML: the pages in S3, and the views of `driftwarden ui`. The UI's server is `cli/ui/`.
 
-Start at `status.py`. The templates are in `reports/templates/`.
+Start at `status.py`. It, `history.py`, `report.py`, `digest.py` and `plan.py` each prepare the values of one
+page. `render.py` fills a file from `templates/` with them. That folder also has the stylesheet.
 """

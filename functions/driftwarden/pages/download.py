@@ -19,17 +19,17 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
-from driftwarden.fleet.report.collect import StoredResults
-from driftwarden.fleet.report.document import FleetReport, StackRow
-from driftwarden.fleet.report.edits import convert_row
-from driftwarden.fleet.report.rows import build_finding_row
+from driftwarden.pages import report as report_page
+from driftwarden.pages.missing import describe_page_error, render_missing_page
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.description import FindingView
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats import html
-from driftwarden.reports.missing_page import describe_page_error, render_missing_page
-from driftwarden.reports.storage.latest import load_latest_report
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.collect import StoredResults
+from driftwarden.status.document import FleetReport, StackRow
+from driftwarden.status.edits import convert_row
+from driftwarden.status.rows import build_finding_row
+from driftwarden.storage.latest import load_latest_report
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import FindingView
 
 _MAX_NAME_LENGTH: Final = 80
 
@@ -71,14 +71,16 @@ def _write_stack_page(reports: ReportBucket, results: StoredResults, directory: 
     path = f"stacks/{name}-{compute_finding_key(row.stack_id)[:12]}.html"
     scan, updates = _apply_history(last, results.load_history(row.stack_id))
     try:
-        page = html.render([scan], index_url="../index.html", updates=updates)
+        page = report_page.render([scan], index_url="../index.html", updates=updates)
     except Exception as error:
         page = render_missing_page(describe_page_error(error))
     (directory / path).write_bytes(page)
     return path
 
 
-def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanReport, html.HistoryAdditions]:
+def _apply_history(
+    scan: ScanReport, history: FindingHistory
+) -> tuple[ScanReport, report_page.HistoryAdditions]:
     """Return the report with the present state of its findings, and the changes that it has no values for."""
     current = {
         item.key: item for item in (*history.suppressed, *history.open_findings) if not item.is_scan_health
@@ -102,7 +104,7 @@ def _apply_history(scan: ScanReport, history: FindingHistory) -> tuple[ScanRepor
             findings.append(finding)
 
     others = [convert_row(build_finding_row(history, item)) for item in current.values()]
-    return scan.model_copy(update={"findings": findings}), html.HistoryAdditions(others, ended)
+    return scan.model_copy(update={"findings": findings}), report_page.HistoryAdditions(others, ended)
 
 
 def _describe_ended(finding: Finding, tracked: TrackedFinding) -> FindingView:

@@ -16,12 +16,12 @@ from driftwarden.findings.log.description import EventEntry, describe_events, so
 from driftwarden.findings.log.event import RECENT_DAYS, SCAN_EVENTS, EventType, FindingEvent
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.findings.log.timelines import EditState, EditTimeline, build_timelines
-from driftwarden.fleet.report.document import FleetReport
-from driftwarden.fleet.report.edits import StackEdit
+from driftwarden.pages.parts import TextList
 from driftwarden.pages.stacks import StackView
-from driftwarden.reports.description import describe_level
-from driftwarden.reports.page_parts import TextList
-from driftwarden.reports.storage.keys import PAGES, STATUS_PAGE_KEY, build_stack_path
+from driftwarden.status.document import FleetReport
+from driftwarden.status.edits import StackEdit
+from driftwarden.storage.keys import PAGES, STATUS_PAGE_KEY, build_stack_path
+from driftwarden.wording.description import describe_level
 
 _EXPLANATIONS: Final = {
     EventType.CHANGED: "a scan found another value or severity",
@@ -169,7 +169,7 @@ def render_history_page(
         report: The present status, which has the titles of the live edits.
     """
     # Imported lazily: only HTML output needs the template engine.
-    from driftwarden.reports.html_page import render_page
+    from driftwarden.pages.render import render_page
 
     stacks = {}
     if report:

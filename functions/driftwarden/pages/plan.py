@@ -29,12 +29,12 @@ from driftwarden.gate.status_text import (
     render_results,
     render_run,
 )
+from driftwarden.pages.parts import Row, lay_out_entry
 from driftwarden.pages.values import ValueLayout, lay_out_values
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.text.edits import describe_remaining
-from driftwarden.reports.description import Entry, to_sentence
-from driftwarden.reports.page_parts import Row, lay_out_entry
+from driftwarden.wording.description import Entry, to_sentence
 
 
 class State(NamedTuple):

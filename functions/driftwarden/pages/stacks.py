@@ -9,11 +9,11 @@ from functools import cached_property
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.fleet.report.document import GOOD, FleetReport, StackRow
-from driftwarden.fleet.report.edits import StackEdit, list_stack_edits, sort_edits
-from driftwarden.reports.display import format_gap_count
-from driftwarden.reports.next_steps import NextStep
-from driftwarden.reports.page_parts import Row, TextList, lay_out_entry
+from driftwarden.pages.parts import Row, TextList, lay_out_entry
+from driftwarden.status.document import GOOD, FleetReport, StackRow
+from driftwarden.status.edits import StackEdit, list_stack_edits, sort_edits
+from driftwarden.wording.display import format_gap_count
+from driftwarden.wording.next_steps import NextStep
 
 
 @dataclass(frozen=True)

@@ -13,15 +13,15 @@ from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.log.recent import RecentEvents
-from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
-from driftwarden.fleet.report.edits import StackEdit, describe_total, sort_edits
-from driftwarden.fleet.report.problems import list_problems
 from driftwarden.pages.chart import Chart, build_chart
 from driftwarden.pages.history import index_requests, list_history_rows
+from driftwarden.pages.parts import TextList
 from driftwarden.pages.stacks import StackView, lay_out_edit, list_stack_views
-from driftwarden.reports.display import format_gap_count
-from driftwarden.reports.page_parts import TextList
-from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY
+from driftwarden.status.document import FleetReport, UnwatchedItem
+from driftwarden.status.edits import StackEdit, describe_total, sort_edits
+from driftwarden.status.problems import list_problems
+from driftwarden.storage.keys import HISTORY_PAGE_KEY
+from driftwarden.wording.display import format_gap_count
 
 MAX_ROWS: Final = 1_000
 """Distinct edits per fleet and severity, and entries per other list. It keeps a stored page responsive."""
@@ -95,7 +95,7 @@ def render_status_page(
         deployment: The name for the printed commands. The default is that of the stacks' scanners.
     """
     # Imported lazily: only HTML output needs the template engine.
-    from driftwarden.reports.html_page import render_page
+    from driftwarden.pages.render import render_page
 
     chart = None
     requests = {}

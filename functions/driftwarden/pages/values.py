@@ -9,9 +9,9 @@ from typing import Any, Final, NamedTuple
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.model import ABSENT
-from driftwarden.reports.description import Entry, list_changes
-from driftwarden.reports.field_lines import NOT_SET, align_types, is_long
-from driftwarden.reports.value_diff import format_diff, format_policy_diff
+from driftwarden.wording.description import Entry, list_changes
+from driftwarden.wording.field_lines import NOT_SET, align_types, is_long
+from driftwarden.wording.value_diff import format_diff, format_policy_diff
 
 _MAX_CELL_LENGTH: Final = 60
 

@@ -14,7 +14,6 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.elements import get_element, get_property, has_pairs, unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.exit_codes import get_not_compared_cause
@@ -42,7 +41,7 @@ from driftwarden.predeploy.other_declarations import WrittenResources
 from driftwarden.predeploy.planned_deploy import PlannedDeploy
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict, Prediction, StackPrediction
 from driftwarden.predeploy.verdicts import VerdictRules
-from driftwarden.reports.display import format_resource
+from driftwarden.properties.rules.elements import get_element, get_property, has_pairs, unwrap_pair
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -58,6 +57,7 @@ from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.secrets.text.references import MASK
 from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
+from driftwarden.wording.display import format_resource
 
 _UNFINISHED: Final = "A failed operation is unfinished, so a deploy can also update unchanged resources."
 

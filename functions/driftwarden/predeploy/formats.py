@@ -14,9 +14,9 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT
 from driftwarden.predeploy.report import DeployVerdict, Prediction, StackPrediction
-from driftwarden.reports.description import describe_suppression
-from driftwarden.reports.display import format_location, get_sides
 from driftwarden.reports.formats.markdown import escape_markup, format_code_span, format_list, format_table
+from driftwarden.wording.description import describe_suppression
+from driftwarden.wording.display import format_location, get_sides
 
 
 class _Label(NamedTuple):

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from driftwarden.compare.rules.elements import get_element
-from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
@@ -18,6 +16,8 @@ from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.template.changes import Action, ResourceChange
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
+from driftwarden.properties.rules.elements import get_element
+from driftwarden.properties.rules.properties import get_record_context
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult

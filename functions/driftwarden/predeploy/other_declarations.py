@@ -12,7 +12,6 @@ from enum import Enum, auto
 
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.foreign_values import check_child
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import SuppressionKind
@@ -20,6 +19,7 @@ from driftwarden.core.model import ForeignResource, OtherStacks
 from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.keep.template.changes import ResourceChange
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.resource.result import ResourceScanResult
 

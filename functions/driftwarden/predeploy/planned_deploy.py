@@ -21,7 +21,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.core.errors import StateError, StateUnreadable, ValueUnavailable
 from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.model import ABSENT, Properties, ResourceState, StackState
@@ -36,6 +35,7 @@ from driftwarden.predeploy.deployed_cloudformation import CloudFormationStack
 from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.parameters import create_evaluator
 from driftwarden.predeploy.resource_changes import ResourceChanges
+from driftwarden.properties.canonical.tags import normalize_tags
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.store import StateStore

@@ -16,8 +16,6 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from driftwarden.compare.differ.sibling_values import list_owning_siblings
-from driftwarden.compare.rules.elements import get_property, has_elements
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.names import join_names
@@ -32,6 +30,8 @@ from driftwarden.predeploy.other_declarations import (
     match_other_declaration,
 )
 from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
+from driftwarden.properties.rules.elements import get_property, has_elements
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

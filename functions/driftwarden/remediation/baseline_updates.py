@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.elements import get_property, replace_element
-from driftwarden.compare.rules.properties import get_record_context, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.stacks import SourceKind
+from driftwarden.properties.rules.elements import get_property, replace_element
+from driftwarden.properties.rules.properties import get_record_context, get_root_context
 from driftwarden.scan.resource.policy_copies import has_unequal_copies
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

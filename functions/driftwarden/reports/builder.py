@@ -15,10 +15,10 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import StackRef
-from driftwarden.reports.display import count_levels
 from driftwarden.reports.document import Notice, ScanMetadata, ScanReport, ScanSummary
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.version import __version__
+from driftwarden.wording.display import count_levels
 
 
 def build_scan_report(

@@ -10,13 +10,13 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from driftwarden.compare.rules.elements import get_property, has_elements
-from driftwarden.compare.severity.revert_concerns import is_plain_weakening, may_be_containment
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingView
+from driftwarden.properties.rules.elements import get_property, has_elements
 from driftwarden.reports.stack_commands import Offer, StackCommands
+from driftwarden.severity.revert_concerns import is_plain_weakening, may_be_containment
+from driftwarden.wording.description import Entry, FindingView
 
 MAX_SHOWN_FINDINGS: Final = 20
 """An alert or a prompt shows this many findings of an edit, and no offer names any others."""

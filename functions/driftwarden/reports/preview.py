@@ -18,10 +18,10 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import Outcome, PropertyPath
-from driftwarden.reports.display import sort_findings, sort_gaps
 from driftwarden.reports.summary_line import format_coverage, format_stack, format_summary
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
+from driftwarden.wording.display import sort_findings, sort_gaps
 
 _MAX_FINDINGS: Final = 5
 _MAX_GAPS: Final = 3

@@ -28,16 +28,16 @@ from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind, StackId, StackRef, StateOrigin
 from driftwarden.core.unmanaged import UNMANAGED_ADVICE
-from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.next_steps import (
+from driftwarden.secrets.text.references import MASK
+from driftwarden.wording.display import format_location
+from driftwarden.wording.next_steps import (
     REPAIR_ADVICE,
     GateInputStep,
     NextStep,
     iter_deletion_steps,
     iter_recovery_steps,
 )
-from driftwarden.secrets.text.references import MASK
 
 MAX_ADVISED_FINDINGS: Final = 3
 _MAX_LOCATION_LENGTH: Final = 100

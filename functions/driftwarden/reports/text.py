@@ -17,8 +17,15 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Outcome
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingView, describe_baseline, describe_edits
-from driftwarden.reports.display import (
+from driftwarden.reports.summary_line import (
+    filter_by_outcome,
+    format_length,
+    format_stack,
+    format_summary,
+    is_wholly_uncompared,
+)
+from driftwarden.wording.description import Entry, FindingView, describe_baseline, describe_edits
+from driftwarden.wording.display import (
     format_gap,
     format_resource,
     format_rule_ids,
@@ -30,19 +37,12 @@ from driftwarden.reports.display import (
     summarize_children,
     summarize_gaps,
 )
-from driftwarden.reports.field_lines import (
+from driftwarden.wording.field_lines import (
     align_types,
     describe_fields,
     format_lines,
     needs_fields,
     omit_repeated,
-)
-from driftwarden.reports.summary_line import (
-    filter_by_outcome,
-    format_length,
-    format_stack,
-    format_summary,
-    is_wholly_uncompared,
 )
 
 SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {

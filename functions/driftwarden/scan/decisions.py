@@ -13,14 +13,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.explain import PathDecision, Verdict
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, GapCause, Kind, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.explain import PathDecision, Verdict
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.explanation import Explanation, build_explanation
 from driftwarden.scan.resource.result import ResourceScanResult

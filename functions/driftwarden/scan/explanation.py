@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from driftwarden.compare.rules.explain import PathDecision, Verdict
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.string_rules import get_value_kind
 from driftwarden.core.redacted import PrintedPath
+from driftwarden.properties.rules.explain import PathDecision, Verdict
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.registry import find_source_file, get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 
@@ -87,7 +87,7 @@ def _locate_general_rule(prop: PropertyContext, decision: PathDecision) -> str:
     if get_value_kind(prop):
         if shape.is_resource_reference or shape.format:
             return _SCHEMA
-        return "compare/rules/name_rules.py"
+        return "properties/rules/name_rules.py"
     if decision.origin == _VALUE_RULES_ORIGIN:
         return decision.origin
     if prop.read_only or prop.create_only or shape.unordered or shape.has_default():

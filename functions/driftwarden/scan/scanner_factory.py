@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import TrustedAccount
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.children import AccountListings
+from driftwarden.read.code import AssetHashes
+from driftwarden.read.quotas import RateLimiter
+from driftwarden.read.scheduler import ReadScheduler
 from driftwarden.scan.evaluate.critical_overrides import create_override_check
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.children import AccountListings
-from driftwarden.scan.read.code import AssetHashes
-from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.read.scheduler import ReadScheduler
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_recorded_holders
 from driftwarden.scan.settings import ScanSettings

@@ -11,8 +11,8 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import StateBucketNotFound
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import SourceKind
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.state.bucket import StateBucket, find_bucket
 from driftwarden.state.control import open_control_store
 from driftwarden.state.keys import DEFAULT_PREFIX, StateKeys
@@ -77,6 +77,6 @@ def find_optional_bucket(clients: Clients, name: str | None) -> StateBucket | No
 
 
 def _read_attribute(access: ReadAccess, region: str, record: ResourceState, name: str) -> Any:
-    from driftwarden.scan.read.attributes import read_attribute
+    from driftwarden.read.attributes import read_attribute
 
     return read_attribute(replace(access, region=region), record, name)

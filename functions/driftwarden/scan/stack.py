@@ -28,9 +28,9 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.scan.evaluate.evaluation import StackEvaluator, drop_repeated_elements
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result

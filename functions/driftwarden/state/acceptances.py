@@ -14,12 +14,12 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import Field
 
-from driftwarden.compare.rules.elements import get_property, has_elements
 from driftwarden.core.errors import StateConflict, StateError
 from driftwarden.core.formatting.names import format_s3_uri
 from driftwarden.core.json_model import Timestamp
 from driftwarden.core.model import ABSENT, Acceptance, PropertyPath, ResourceState, StackState
 from driftwarden.core.versioned import ExtensibleModel, InvalidObjectError, VersionedModel
+from driftwarden.properties.rules.elements import get_property, has_elements
 from driftwarden.secrets.output.declaration_hashes import DeclarationHasher, hash_lasting_child, hash_value
 from driftwarden.state.bucket import FetchedObject, StateBucket, get_etag
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.severity.identity_policies import ADMIN, ESCALATION
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import NotComparedCause, ResourceState
@@ -16,6 +15,7 @@ from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.severity.identity_policies import ADMIN, ESCALATION
 
 _ATTACHED_TYPES: Final = {
     ("AWS::IAM::User", "Groups"): "AWS::IAM::Group",

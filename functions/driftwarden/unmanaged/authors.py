@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import timedelta
 
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.findings.model.author import Author, AuthorState
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.unmanaged.rating import Resources
 from driftwarden.unmanaged.watchlist import UnmanagedResource
 

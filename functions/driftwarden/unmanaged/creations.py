@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final
 
-from driftwarden.core.formatting.timestamps import Window, shift_timestamp
-from driftwarden.scan.cloudtrail.attribution.events import WriteEvent, parse_write_event
-from driftwarden.scan.cloudtrail.attribution.operations import (
+from driftwarden.cloudtrail.attribution.events import WriteEvent, parse_write_event
+from driftwarden.cloudtrail.attribution.operations import (
     TrailRecord,
     get_field,
     get_operation_name,
     is_invoked_by,
 )
+from driftwarden.core.formatting.timestamps import Window, shift_timestamp
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from driftwarden.cloudtrail.attribution.operations import get_field
+from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import Window, format_timestamp, shift_timestamp
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.reports.document import Notice
-from driftwarden.scan.cloudtrail.attribution.operations import get_field
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.unmanaged.creations import CREATED_TYPES, Creation, join_windows, list_creations
 from driftwarden.unmanaged.ownership import OwnerSearch
 from driftwarden.unmanaged.watchlist import UnmanagedResource, Watchlist

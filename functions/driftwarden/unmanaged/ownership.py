@@ -27,8 +27,8 @@ from driftwarden.core.errors import (
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import StackRef
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.attributes import read_attribute
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.attributes import read_attribute
 from driftwarden.scan.sources import find_optional_bucket
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.cloudformation.api import StackApi

@@ -11,7 +11,6 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias
 
-from driftwarden.compare.severity.unmanaged import CREATED, NEW_TRUST, NEW_USER, RETAINED
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Evidence, Expectation, Observation
 from driftwarden.core.findings import Kind, ResourceResult, StackReport
@@ -26,6 +25,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.severity.unmanaged import CREATED, NEW_TRUST, NEW_USER, RETAINED
 from driftwarden.state.acceptances import hash_scope
 from driftwarden.unmanaged.attachments import AttachmentRater
 from driftwarden.unmanaged.creations import CREATED_TYPES

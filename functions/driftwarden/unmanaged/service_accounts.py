@@ -13,12 +13,12 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.severity.conditions import MatchType, list_conditions
-from driftwarden.compare.severity.policies import Statement, extract_statements
-from driftwarden.compare.severity.unmanaged import SERVICE_ACCOUNT_TRUST
 from driftwarden.core.difference import Difference
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.severity.conditions import MatchType, list_conditions
+from driftwarden.severity.policies import Statement, extract_statements
+from driftwarden.severity.unmanaged import SERVICE_ACCOUNT_TRUST
 
 _TRUST_POLICY: Final = ("AssumeRolePolicyDocument",)
 _REGION: Final = r"[a-z]{2}(?:-[a-z]+)+-[0-9]"

@@ -10,17 +10,17 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field
 
+from driftwarden.cloudtrail.attribution.events import get_resource_names
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
 from driftwarden.core.json_model import LenientModel, Timestamp
 from driftwarden.core.stacks import StackId
+from driftwarden.core.stored_dataclasses import StoredDataclass
 from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.author import Writer
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.storage.store import StoredFacts, locate_facts
-from driftwarden.reports.storage.keys import UNMANAGED, build_watchlist_key
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.reports.stored_dataclasses import StoredDataclass
-from driftwarden.scan.cloudtrail.attribution.events import get_resource_names
+from driftwarden.storage.keys import UNMANAGED, build_watchlist_key
+from driftwarden.storage.s3 import ReportBucket
 from driftwarden.unmanaged.creations import CREATED_TYPES
 
 REVISION: Final = "1"

@@ -8,15 +8,15 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.attribution.events import get_resource_names, parse_write_event
+from driftwarden.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.cloudtrail.attribution.resource_names import targets_resource
+from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.attribution.events import get_resource_names, parse_write_event
-from driftwarden.scan.cloudtrail.attribution.operations import is_invoked_by
-from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.by_value.redact import Redactor

@@ -12,7 +12,7 @@ from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.findings import Finding, GapCause, ResourceResult, StackReport
 from driftwarden.core.model import Outcome
 from driftwarden.core.property_paths import is_within
-from driftwarden.scan.read import scheduler
+from driftwarden.read import scheduler
 from tests.support.faults.harness import BUCKET, FaultHarness
 from tests.support.faults.kinds import KINDS, inject_always, inject_at, inject_randomly
 from tests.support.faults.proxy import Exchange, ProxyResponse

@@ -10,7 +10,7 @@ import botocore.endpoint
 import pytest
 
 from driftwarden.core.model import Outcome
-from driftwarden.scan.read import quotas, scheduler
+from driftwarden.read import quotas, scheduler
 from tests.support.faults.harness import FaultHarness
 from tests.support.faults.quotas import AccountThrottler, VirtualClock
 

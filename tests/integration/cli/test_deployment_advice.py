@@ -11,7 +11,7 @@ import pytest
 
 from driftwarden.aws.denials import advise_on_denied_read
 from driftwarden.core.deployment_settings import DEPLOYED_ENV_VAR
-from driftwarden.fleet.deployment.lookup import FleetScanTarget
+from driftwarden.deployment.lookup import FleetScanTarget
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, Account

@@ -13,8 +13,8 @@ from botocore.exceptions import ConnectTimeoutError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DeploymentNotFound, DeploymentUnavailable
-from driftwarden.fleet.deployment.lookup import find_deployment
-from driftwarden.fleet.deployment.region_search import CACHE_ENV_VAR
+from driftwarden.deployment.lookup import find_deployment
+from driftwarden.deployment.region_search import CACHE_ENV_VAR
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, REGION, Account
 from tests.support.cloudformation.fake import FakeCloudFormation
@@ -29,7 +29,7 @@ def other(account: Account, monkeypatch: pytest.MonkeyPatch) -> FakeCloudFormati
     """CloudFormation in the shell's region."""
     monkeypatch.setenv("AWS_REGION", OTHER)
     monkeypatch.setattr(
-        "driftwarden.fleet.deployment.region_search.list_enabled_regions",
+        "driftwarden.deployment.region_search.list_enabled_regions",
         lambda *_, **__: [REGION, OTHER, THIRD],
     )
     return FakeCloudFormation(monkeypatch, OTHER, is_regional=True)

@@ -9,11 +9,11 @@ from typing import Any
 import boto3
 import pytest
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import compute_finding_id, find_stack
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.fleet.discovery.listing import is_valid_ref
-from driftwarden.reports.formats import FORMATS
 from tests.support.cli.printed_commands import extract_commands
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import REFERENCE, ShopStack, drift, edit, get_changes, queue, run, shop

@@ -12,7 +12,7 @@ import pytest
 
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import StackId
-from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget
+from driftwarden.deployment.lookup import FleetScanTarget, StackScanTarget
 from driftwarden.gate.client import ApprovalClient
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.cloudformation.account import CUSTOM, REGION, SHOP, Account

@@ -17,8 +17,8 @@ from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.gate.client import ApprovalClient
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.runner import CliResult
 from tests.support.cloudformation.account import QUEUE, REGION, SHOP, Account
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack

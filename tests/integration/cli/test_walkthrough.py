@@ -12,11 +12,11 @@ import pytest
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.options import INTERACTIVE_HINT
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.findings import Finding
 from driftwarden.findings.model.author import Author, AuthorState, Writer
 from driftwarden.gate.client import ApprovalClient
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
 from tests.support.cli.runner import CliResult
 from tests.support.cli.terminal import COLUMNS, CTRL_C, CTRL_D, invoke_on_terminal
 from tests.support.cloudformation.account import Account, account, run_scanner

@@ -17,11 +17,11 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.values.string_rules import get_value_kind, is_case_insensitive, is_verbatim_text
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.comparison import ComparisonKind
 from tests.support.compare.string_properties import (

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from driftwarden.cloudtrail import record_cache
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.cloudtrail import record_cache
 from tests.support import clock
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT

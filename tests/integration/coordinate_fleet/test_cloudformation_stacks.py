@@ -11,13 +11,10 @@ import pytest
 import process_change_events.routing
 from driftwarden.aws.clients import Clients
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack
-from tests.support.handlers.change_events import (
-    ChangeEventHarness,
-    make_write_event,
-)
+from tests.support.handlers.change_events import ChangeEventHarness, make_write_event
 from tests.support.handlers.fleet import OWN_READER_ARN, FleetHarness
 from tests.support.handlers.scanner import ACCOUNT, ScannerHarness, build_state_key
 

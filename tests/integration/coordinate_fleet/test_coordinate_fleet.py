@@ -19,7 +19,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Problem
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.alert.message import MAX_BYTES
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.handlers.fleet import ACCOUNTS, SECRET, FleetHarness, build_role_arn, fleet, list_messages
 from tests.support.handlers.scanner import build_state_key
 from tests.support.memory.memory_aws import build_client_error

@@ -62,7 +62,7 @@ class EventFleet(FleetHarness):
             )
 
         monkeypatch.setattr(BaseClient, "_make_api_call", call)
-        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        monkeypatch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
 
     def wait(self, **duration: float) -> None:
         self.started += timedelta(**duration)
@@ -334,7 +334,7 @@ def test_region_is_scanned_fully_while_its_history_is_unreadable(
     with monkeypatch.context() as patch:
         if problem == "in time":
             patch.setattr(
-                "driftwarden.scan.cloudtrail.event_history.time", SimpleNamespace(monotonic=lambda: math.inf)
+                "driftwarden.cloudtrail.event_history.time", SimpleNamespace(monotonic=lambda: math.inf)
             )
         (request,) = fleet.discover()
     assert "services" not in request

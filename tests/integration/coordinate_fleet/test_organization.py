@@ -14,10 +14,10 @@ from botocore.client import BaseClient
 from driftwarden.aws.clients import Clients
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.fleet.discovery import member_accounts
-from driftwarden.reports.storage.keys import ORGANIZATION_KEY
-from driftwarden.reports.storage.organization import OrganizationAccounts, load_members
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import ORGANIZATION_KEY
+from driftwarden.storage.organization import OrganizationAccounts, load_members
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.handlers.fleet import ACCOUNTS, SECRET, list_messages
 from tests.support.handlers.organization import (
     FIRST,

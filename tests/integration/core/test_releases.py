@@ -11,18 +11,15 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import UnsupportedVersion
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.unconfirmed import UnconfirmedRevert
-from driftwarden.reports.storage.keys import ORGANIZATION_KEY
-from driftwarden.reports.storage.organization import OrganizationAccounts
 from driftwarden.state.bucket import StateBucket
 from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
+from driftwarden.storage.keys import ORGANIZATION_KEY
+from driftwarden.storage.organization import OrganizationAccounts
 from tests.support.handlers.fleet import ACCOUNTS, FleetHarness, fleet
 from tests.support.handlers.member_account import MemberAccount, account
 from tests.support.handlers.organization import FIRST, SECOND, Organization, organization
 from tests.support.handlers.scanner import ScannerHarness
-from tests.support.stored_objects import (
-    UNKNOWN_FIELD,
-    add_unknown_fields,
-)
+from tests.support.stored_objects import UNKNOWN_FIELD, add_unknown_fields
 
 __all__ = ["account", "fleet", "organization"]
 

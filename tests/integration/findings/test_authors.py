@@ -46,7 +46,7 @@ class Shop:
         monkeypatch.setenv("CONTROL_BUCKET", "control")
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
         monkeypatch.delenv("CHANGES_QUEUE")
-        monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        monkeypatch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         self.account = MemoryAccount(monkeypatch)
         self.account.deploy("Web", Service=build_service("web"), Role=build_role("web"))
         self.account.deploy(

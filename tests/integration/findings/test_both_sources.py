@@ -2,9 +2,9 @@
 
 import pytest
 
-from driftwarden.reports.display import format_suppressed
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats import FORMATS
+from driftwarden.wording.display import format_suppressed
 from tests.support.memory.watched_stack import LATEST, WatchedCloudFormationStack, WatchedStack
 
 

@@ -8,16 +8,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.scan.read.prefetch_cache import PrefetchCache
+from driftwarden.read.prefetch_cache import PrefetchCache
 from tests.support import clock
 from tests.support.memory.acceptances import EDITS, drift, list_drift, watched
-from tests.support.memory.watched_stack import (
-    HISTORY,
-    LATEST,
-    LOCATIONS,
-    SNAPSHOT,
-    WatchedStack,
-)
+from tests.support.memory.watched_stack import HISTORY, LATEST, LOCATIONS, SNAPSHOT, WatchedStack
 
 __all__ = ["watched"]
 

@@ -12,10 +12,10 @@ import duckdb
 import jsonschema
 import pytest
 
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.findings.log import event
 from driftwarden.findings.model.author import Author, AuthorState, Writer
-from driftwarden.reports.storage.keys import HISTORY_PAGE_KEY
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.storage.keys import HISTORY_PAGE_KEY
 from scripts.generate.json_schemas import render_schema
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys

@@ -10,11 +10,11 @@ from unittest.mock import patch
 import pytest
 import time_machine
 
-from driftwarden.compare.severity.security_groups import is_widened_rule
 from driftwarden.core.model import DeletedResource, ResourceState
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_grants
 from driftwarden.resources.registry import can_recreate
+from driftwarden.severity.security_groups import is_widened_rule
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.gate.actions import get_last_email, open_request

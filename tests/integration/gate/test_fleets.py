@@ -13,7 +13,7 @@ import pytest
 from driftwarden.core.errors import DriftwardenError, GateError, PlanMismatch, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import SourceKind, StackId
-from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_resource_index_key
+from driftwarden.storage.keys import build_history_key, build_latest_key, build_resource_index_key
 from tests.support.gate.actions import approve_and_execute, open_request
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import ACCOUNT

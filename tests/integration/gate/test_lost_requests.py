@@ -12,8 +12,8 @@ import pytest
 from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.core.errors import DriftwardenError
+from driftwarden.read import scheduler
 from driftwarden.remediation.apply import order
-from driftwarden.scan.read import scheduler
 from tests.support.faults.outcomes import load_documented_outcomes
 from tests.support.gate.harness import GateHarness
 from tests.support.reverts.delays import skip_revert_delays

@@ -17,8 +17,8 @@ from aws_cdk import aws_lambda as lambda_
 
 from coordinate_fleet.metrics import compute_metrics
 from driftwarden.core.errors import ConfigurationError
-from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.notifications.sinks.sns import get_owner_topic_name
+from driftwarden.status.document import build_fleet_report
 from infra.assets.settings_layer import PACKAGE
 from infra.config.defaults import DeploymentDefaults
 from infra.config.models import load_config

@@ -14,7 +14,7 @@ from click.testing import CliRunner, Result
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.stacks import SourceKind
-from driftwarden.fleet.deployment.lookup import describe_deployment
+from driftwarden.deployment.lookup import describe_deployment
 from infra.config.models import DeploymentConfig
 from infra.config.tables import ScheduledFleet, WatchedStack
 from infra.manage.commands import (

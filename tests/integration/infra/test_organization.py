@@ -14,7 +14,7 @@ from aws_cdk import aws_iam as iam
 from coordinate_fleet.event import FleetEnvironment, parse_event
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.lookup import has_own_name
+from driftwarden.deployment.lookup import has_own_name
 from driftwarden.fleet.settings import ScannerSettings
 from infra.config.models import load_config
 from infra.fleet.definition import FleetMachineProps, build_fleet_definition

@@ -20,12 +20,12 @@ from driftwarden.remediation.permissions.actions import (
     list_update_read_actions,
     list_write_actions,
 )
-from driftwarden.reports.storage.keys import build_rule_facts_key
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.registry import find_parent_type, list_types
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.state.cloudformation.api import STACK_LIST_ACTIONS, STACK_READ_ACTIONS
+from driftwarden.storage.keys import build_rule_facts_key
 from runtime.revert_settings import RevertEnvironment
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.gate.admin_roles import ADMIN_ROLES, ORDINARY_ROLES

@@ -24,7 +24,7 @@ def test_status_names_the_region_until_a_run_reads_it(fleet: Shops, monkeypatch:
         return call(operation, request) | ({"NextToken": "0"} if operation == "LookupEvents" else {})
 
     with monkeypatch.context() as patch:
-        patch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+        patch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
         patch.setattr(fleet.account, "call", add_page)
         fleet.run()
     assert warning in run("status").out

@@ -226,7 +226,7 @@ class TestFailures:
     def test_oversized_stacks_take_turns_with_the_critical_one_first(
         self, fleet: Shops, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("driftwarden.fleet.report.collect.MAX_BYTES_PER_ACCOUNT", 0)
+        monkeypatch.setattr("driftwarden.status.collect.MAX_BYTES_PER_ACCOUNT", 0)
         monkeypatch.setattr("coordinate_fleet.run_alerts.MAX_OMITTED_FINDINGS", 1)
         fleet.edit(*STACKS, DelaySeconds=5)
         fleet.edit("Shop3", Policy=PUBLIC)
@@ -240,7 +240,7 @@ class TestFailures:
         assert "7 open findings in 6 stacks" in write_status_page(fleet.account)
         assert b"DelaySeconds" not in fleet.account.objects["fleets/all/latest.json"]
 
-        monkeypatch.setattr("driftwarden.fleet.report.collect.MAX_BYTES_PER_ACCOUNT", 2**20)
+        monkeypatch.setattr("driftwarden.status.collect.MAX_BYTES_PER_ACCOUNT", 2**20)
         fleet.run(is_scheduled=True)
         assert "too many findings" not in write_status_page(fleet.account)
 
@@ -251,8 +251,8 @@ class TestFailures:
         fleet.subscribe("Shop1")
         sizes = [len(body) for key, body in fleet.account.objects.items() if key.startswith("findings/")]
         with monkeypatch.context() as patch:
-            patch.setattr("driftwarden.fleet.report.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
-            patch.setattr("driftwarden.fleet.report.collect._MAX_OVERSIZED_SECONDS", 0)
+            patch.setattr("driftwarden.status.collect.MAX_BYTES_PER_ACCOUNT", sum(sizes) + 2_000)
+            patch.setattr("driftwarden.status.collect._MAX_OVERSIZED_SECONDS", 0)
             drift, problem = fleet.run()
             assert (drift["stack"], problem["severity"], "Shop0" in problem["text"]) == (
                 "Shop1",

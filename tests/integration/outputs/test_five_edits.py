@@ -298,7 +298,7 @@ def shop(gate: GateHarness, monkeypatch: pytest.MonkeyPatch) -> Shop:
     }
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
     clock.freeze(clock.START)
     # moto takes seconds to load all of AWS's managed policies.
     policy = AWSManagedPolicy("AdministratorAccess", ACCOUNT, "us-east-1", document="{}")  # type: ignore[abstract]

@@ -11,7 +11,7 @@ from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.schedule import MAX_QUIET_SCANS
 from driftwarden.findings.storage.scan_lease import acquire_lease
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
 from tests.support.memory.memory_aws import ACCOUNT

@@ -8,7 +8,7 @@ from collections.abc import Callable
 import boto3
 import pytest
 
-from driftwarden.reports.formats import FORMATS
+from driftwarden.cli.output.formats import FORMATS
 from tests.support.handlers.partial_scan_stack import SECRET, STATE_PREFIX, PartialScanStack, shop
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import drift, run

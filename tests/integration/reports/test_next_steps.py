@@ -11,9 +11,9 @@ import boto3
 import pytest
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands
+from driftwarden.wording.display import sort_findings
 from tests.support.cli.printed_commands import extract_commands, find_command
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
 from tests.support.handlers.scanner import ScannerHarness

@@ -15,9 +15,9 @@ from botocore.client import BaseClient
 from botocore.exceptions import EndpointConnectionError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.code import AssetHashes
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.code import AssetHashes
+from driftwarden.read.quotas import RateLimiter
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, drift, get_changes, run, shop
 from tests.support.memory.memory_aws import build_client_error
@@ -60,7 +60,7 @@ def live(shop: ShopStack, monkeypatch: pytest.MonkeyPatch) -> Any:
 
     monkeypatch.setattr(BaseClient, "_make_api_call", call)
     monkeypatch.setattr(
-        "driftwarden.scan.read.code.URLLib3Session",
+        "driftwarden.read.code.URLLib3Session",
         lambda **_: SimpleNamespace(send=send, close=lambda: None),
     )
     return state
@@ -123,7 +123,7 @@ def test_unavailable_asset_falls_back_to_the_snapshot_and_says_so(
     if cause == "NoSuchKey":
         harness.s3.delete_object(Bucket="assets", Key="b")
     elif cause == "larger":
-        monkeypatch.setattr("driftwarden.scan.read.code.MAX_ASSET_BYTES", 1)
+        monkeypatch.setattr("driftwarden.read.code.MAX_ASSET_BYTES", 1)
     report = shop.scan()
     assert (report["exitStatus"], harness.alerts()) == (0, [])
     assert cause in json.dumps(report)
@@ -191,7 +191,7 @@ def fail_download(monkeypatch: pytest.MonkeyPatch, code: str = "AccessDenied") -
     def fail(*_: Any) -> None:
         raise build_client_error(code, "GetObject")
 
-    monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", fail)
+    monkeypatch.setattr("driftwarden.read.code._hash_asset", fail)
 
 
 @pytest.mark.usefixtures("config_file_deployment")
@@ -244,7 +244,7 @@ def test_expired_asset_does_not_alert_although_s3_denies_the_read(
         raise build_client_error("AccessDenied", "GetObject", message=message)
 
     release(harness, shop, "a")
-    monkeypatch.setattr("driftwarden.scan.read.code._hash_asset", deny)
+    monkeypatch.setattr("driftwarden.read.code._hash_asset", deny)
     report = shop.scan()
     assert (report["exitStatus"], harness.alerts(), "no longer exists" in json.dumps(report)) == (0, [], True)
 

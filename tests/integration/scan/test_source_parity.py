@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from tests.support.cases.comparison import ComparisonCase
 from tests.support.cases.loading import for_each_case
 from tests.support.paths import ROOT

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.stacks import SourceKind, StackId
-from driftwarden.reports.storage.keys import build_history_key, build_latest_key, build_snapshot_key
+from driftwarden.storage.keys import build_history_key, build_latest_key, build_snapshot_key
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.state.stepped_program import SteppedProgram, enable_stepping
 

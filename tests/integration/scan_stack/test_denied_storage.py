@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 
-from driftwarden.reports.storage import keys
+from driftwarden.storage import keys
 from tests.support.memory.denied_storage import SECRET, DeniedStorage
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_fleet import Alert

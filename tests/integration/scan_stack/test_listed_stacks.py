@@ -15,7 +15,7 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.fleet.report.rows import build_row
+from driftwarden.status.rows import build_row
 from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 from scan_stack.context import LambdaInvocation

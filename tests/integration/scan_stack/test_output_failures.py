@@ -63,7 +63,7 @@ def test_removed_variable_with_an_unknown_value_alerts(
 def test_page_that_cannot_be_rendered_is_announced_once(
     account: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("driftwarden.reports.html_page.render_page", Mock(side_effect=TypeError(SECRET)))
+    monkeypatch.setattr("driftwarden.pages.render.render_page", Mock(side_effect=TypeError(SECRET)))
     alerts = run_scanner()
     assert list_kinds(alerts) == [("drift", "critical"), ("undelivered", "medium")]
     assert all("The HTML page could not be rendered" in json.dumps(alert) for alert in alerts)
@@ -77,9 +77,9 @@ def test_page_that_cannot_be_rendered_is_announced_once(
 @pytest.mark.parametrize(
     "function",
     [
-        "reports.page_parts.format_policy_diff",
-        "reports.sentence._select_change",
-        "reports.field_lines.list_changed_fields",
+        "pages.parts.format_policy_diff",
+        "wording.sentence._select_change",
+        "wording.field_lines.list_changed_fields",
         "findings.tracking.conversion.format_excerpt_pair",
     ],
 )
@@ -120,7 +120,7 @@ def test_internal_error_of_a_sink_does_not_stop_the_alert(
 @pytest.mark.parametrize(
     "function",
     [
-        "compare.severity.classify.StackClassifier.classify",
+        "severity.classify.StackClassifier.classify",
         "scan.resource.result.build_finding",
         "scan.snapshots.expected_values.read_undeclared_values",
         "scan.snapshots.open_findings.checker.OpenFindingChecker.check",

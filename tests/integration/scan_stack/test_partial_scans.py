@@ -13,11 +13,11 @@ import boto3
 import pytest
 from botocore.client import BaseClient
 
+from driftwarden.cloudtrail.attribution.events import parse_write_event
+from driftwarden.cloudtrail.change_events.resource_index import ResourceIndex
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
-from driftwarden.scan.cloudtrail.change_events.resource_index import ResourceIndex
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
 from scan_stack.partial import MAX_POSTPONEMENTS

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from driftwarden.reports.storage.keys import build_watchlist_key
+from driftwarden.storage.keys import build_watchlist_key
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.denied_storage import DeniedStorage
 from tests.support.memory.fixtures import memory_environment

@@ -7,7 +7,7 @@ import json
 import boto3
 import pytest
 
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.quotas import RateLimiter
 from tests.support.handlers.scanner import ScannerHarness, build_state_key
 
 EVENT = {"stack": "Shop", "region": "us-east-1", "stateBucket": "state"}

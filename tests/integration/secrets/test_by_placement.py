@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from driftwarden.reports.formats import FORMATS
+from driftwarden.cli.output.formats import FORMATS
 from tests.support.leaks.canaries import ENCODINGS, make_canary, plant_canaries
 from tests.support.leaks.decoding import list_decodings
 from tests.support.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction

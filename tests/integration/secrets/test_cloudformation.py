@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 import pytest
 
-from driftwarden.reports.formats import FORMATS
+from driftwarden.cli.output.formats import FORMATS
 from tests.support.cloudformation.fake import FakeCloudFormation, use_physical_ids
 from tests.support.leaks.canaries import make_canary, plant_canaries
 from tests.support.leaks.harness import REGION, REPORTS_BUCKET, STACK, LeakHarness

@@ -18,11 +18,11 @@ import pytest
 from botocore.client import BaseClient
 
 import execute_revert.handler
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.errors import ReadError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.remediation.write import dry_run
-from driftwarden.reports.formats import FORMATS
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from runtime import function as runtime
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation, FakeStack, use_physical_ids

@@ -10,8 +10,8 @@ from urllib.parse import quote
 
 import pytest
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.compare.comparison import compare
-from driftwarden.reports.formats import FORMATS
 from driftwarden.secrets.text.references import MASK
 from tests.support.leaks.canaries import (
     MEMBER,

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.compare.comparison import compare
-from driftwarden.reports.formats import FORMATS
 from tests.support.leaks.canaries import MEMBER, SECURE, WHOLE, make_canary, plant_canaries
 from tests.support.leaks.harness import STACK, LeakHarness, Outputs, disable_redaction
 from tests.support.leaks.pattern_canaries import CANARY_MARKER

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 import pytest
 
 from driftwarden.core.errors import PublishError
-from driftwarden.reports.storage.keys import build_history_key, build_watchlist_key
+from driftwarden.storage.keys import build_history_key, build_watchlist_key
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.memory.commands import run, run_status

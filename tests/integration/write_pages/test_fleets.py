@@ -11,9 +11,9 @@ import pytest
 
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import PublishError
-from driftwarden.fleet.deployment.status import StatusScope, load_status
-from driftwarden.fleet.report.document import FleetReport, StackRow
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.document import FleetReport, StackRow
+from driftwarden.status.loader import StatusScope, load_status
+from driftwarden.storage.s3 import ReportBucket
 from scan_stack.response import ScanFailed
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import PUBLIC, STACKS, Shops, fleet, new_fleet

@@ -19,12 +19,12 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.storage.store import load_history
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.scan.sources import open_source
 from driftwarden.state.source import StackSource
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.runner import CliResult, invoke_cli, use_fake_credentials
 from tests.support.clients import get_client
 from tests.support.cloudformation.fake import FakeCloudFormation, FakeStack

@@ -8,9 +8,9 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.properties.rules.context import ComparisonContext, ComparisonResult
 from driftwarden.remediation.write.desired import build_desired
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
 from driftwarden.secrets.resolve.baseline import resolve_baseline

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from driftwarden.compare.rules.properties import PropertyContext
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"

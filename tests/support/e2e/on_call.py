@@ -15,7 +15,7 @@ import boto3
 import pytest
 from botocore.exceptions import ClientError
 
-from driftwarden.fleet.deployment.lookup import FleetScanTarget
+from driftwarden.deployment.lookup import FleetScanTarget
 from scripts.emulator.server import ACCOUNT, REGION
 from tests.support.cli.printed_commands import extract_commands, find_command
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

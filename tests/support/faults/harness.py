@@ -19,9 +19,9 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import LiveResource, ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.state.store import StateStore
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.cli.runner import invoke_cli

@@ -10,9 +10,9 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.log.event import SCAN_EVENTS, format_event
 from driftwarden.findings.log.recent import RecentEvents, list_recent_objects, load_recent_events
-from driftwarden.fleet.report.document import FleetReport
 from driftwarden.pages.history import render_history_page
-from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG, build_log_key
+from driftwarden.status.document import FleetReport
+from driftwarden.storage.keys import GATE_LOG, SCAN_LOG, build_log_key
 from tests.support.reports.memory_bucket import MemoryBucket
 
 NOW: Final = datetime(2026, 3, 31, 12, tzinfo=UTC)

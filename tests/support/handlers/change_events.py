@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
+from driftwarden.cloudtrail.change_events.resource_index import build_resource_index
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
-from driftwarden.reports.storage.keys import build_resource_index_key
-from driftwarden.scan.cloudtrail.change_events.resource_index import build_resource_index
+from driftwarden.storage.keys import build_resource_index_key
 from process_change_events.handler import handler
 from tests.support.handlers.context import build_context
 from tests.support.handlers.scanner import ScannerHarness

@@ -24,8 +24,8 @@ import write_pages.handler
 from driftwarden.cli.main import main
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.remediation.plan.checks import ResourceChecks
-from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import DIGEST_STATE_KEY
 from tests.support.clients import get_client
 from tests.support.gate.step_functions import (
     ACCOUNT,

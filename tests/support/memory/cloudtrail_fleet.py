@@ -21,7 +21,7 @@ _BATCH_WINDOW = timedelta(minutes=1)
 
 def configure_change_events(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the functions process the change events of the fleet `all`, without a pause between lookups."""
-    monkeypatch.setattr("driftwarden.scan.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("driftwarden.cloudtrail.event_history.REQUEST_INTERVAL_SECONDS", 0)
     for name, value in {
         "CONTROL_BUCKET": "control",
         "REPORTS_BUCKET_OWNER": ACCOUNT,

@@ -18,9 +18,9 @@ T = TypeVar("T")
 
 _MODULES_WITH_POOLS: Final = (
     "driftwarden.core.concurrency",
-    "driftwarden.reports.storage.latest",
-    "driftwarden.reports.storage.s3",
-    "driftwarden.scan.read.scheduler",
+    "driftwarden.storage.latest",
+    "driftwarden.storage.s3",
+    "driftwarden.read.scheduler",
     "driftwarden.scan.resource.code",
     "scan_stack.pipeline",
     "send_digest.collect",

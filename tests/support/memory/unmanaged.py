@@ -10,7 +10,7 @@ import pytest
 
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.storage.keys import build_history_key
+from driftwarden.storage.keys import build_history_key
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.memory_aws import ACCOUNT, MANAGED, build_client_error
 from tests.support.memory.memory_fleet import Alert

@@ -21,9 +21,9 @@ from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.lifecycle import mark_reverted
 from driftwarden.findings.storage.store import load_history
-from driftwarden.reports.storage import keys
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.registry import get_declaration
+from driftwarden.storage import keys
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.handlers.context import build_context

@@ -32,7 +32,7 @@ from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.storage.location import ReportLocation
 
 _SCHEMA = Path(inspect.getfile(AlertDocument)).with_name("alert.schema.json")
 _VALIDATOR = Draft202012Validator(json.loads(_SCHEMA.read_text()))

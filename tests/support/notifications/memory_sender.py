@@ -12,8 +12,8 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
-from driftwarden.reports.storage.keys import build_history_key
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import build_history_key
 from tests.support.reports.memory_bucket import MemoryBucket
 
 R = TypeVar("R", bound=Facts)

@@ -11,7 +11,7 @@ import time_machine
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.findings.storage.scan_lease import NOTHING_UNSAVED
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.storage.location import ReportLocation
 from runtime.environment import ScannerEnvironment
 from runtime.scan_event import ScanEvent
 from scan_stack import alerts, sinks, storage

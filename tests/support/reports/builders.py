@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import (
     DriftPolicy,
@@ -20,6 +19,7 @@ from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.findings import build_finding
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from driftwarden.severity.classify import StackClassifier
 
 REF = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 _CLASSIFIER = StackClassifier({})

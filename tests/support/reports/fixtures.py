@@ -14,6 +14,8 @@ import pytest
 from moto import mock_aws
 
 from driftwarden.aws.clients import get_default_clients
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
 from driftwarden.core.model import Outcome, ResourceState, StackState
@@ -22,10 +24,8 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.s3 import ReportBucket
 from runtime import function
 from scan_stack.comparison import Comparison
 from tests.support import clock

@@ -14,7 +14,8 @@ from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.fleet.report.document import (
+from driftwarden.reports.document import ScanReport
+from driftwarden.status.document import (
     FindingRow,
     FleetReport,
     StackRow,
@@ -22,8 +23,7 @@ from driftwarden.fleet.report.document import (
     UnwatchedItem,
     build_fleet_report,
 )
-from driftwarden.fleet.report.rows import build_row, build_unscanned_row
-from driftwarden.reports.document import ScanReport
+from driftwarden.status.rows import build_row, build_unscanned_row
 from tests.support.findings.timelines import HOUR, START, Factory, make_clean, make_critical, make_drifted
 
 NOW = START + timedelta(days=1)

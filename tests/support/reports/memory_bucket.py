@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.memory.memory_aws import build_client_error
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.difference import Difference
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.finding_status import ChangeActor, FindingStatus
@@ -16,15 +17,14 @@ from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.fleet.report.rows import build_row
 from driftwarden.notifications.digest.document import DigestMessage
 from driftwarden.notifications.digest.lines import Digest, describe_change, describe_open_finding
-from driftwarden.notifications.digest.page import render_digest_page
+from driftwarden.pages.digest import render_digest_page
 from driftwarden.pages.status import render_status_page
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats import FORMATS
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.status.document import build_fleet_report
+from driftwarden.status.rows import build_row
+from driftwarden.storage.location import ReportLocation
 from tests.support.notifications.digests import build_change
 from tests.support.reports.builders import ScannedResource
 from tests.support.reports.views import FINISHED, make_finding, make_view

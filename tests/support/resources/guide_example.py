@@ -9,7 +9,7 @@ from typing import cast
 
 import pytest
 
-from driftwarden.compare.rules.type_rules import get_type_rules
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources import registry
 from driftwarden.resources.spec.types import ResourceType
 from tests.support.docs.guides import read_blocks

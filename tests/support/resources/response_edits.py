@@ -19,21 +19,21 @@ from typing import Any, Final, NamedTuple
 from botocore.model import ListShape, MapShape, OperationModel, Shape, StructureShape
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import ABSENT, UNKNOWN, LiveResource, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import iter_leaves, prune
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.schema.types import Shape as SchemaShape
 from driftwarden.resources.spec.deletion import is_deleted_status
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.secrets.resolve.resolvers import OfflineResolver

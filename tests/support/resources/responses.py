@@ -13,9 +13,9 @@ from botocore.validate import ParamValidator
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import LiveResource, ReadFailure, ReadResult, ResourceState
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.scanners import make_record

@@ -14,6 +14,9 @@ from botocore.validate import ParamValidator
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, LiveResource, ResourceState
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
@@ -21,9 +24,6 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.memory.memory_aws import build_client_error
 
 REGION = "us-east-1"

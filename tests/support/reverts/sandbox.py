@@ -18,6 +18,9 @@ from driftwarden.core.model import LiveResource, ResourceState, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.gate.scope import build_selector
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.accept import AcceptPlan, accept, plan_accept
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.items import PlanItem
@@ -27,9 +30,6 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.plan.risks import WarningIndex
 from driftwarden.remediation.write.sender import RevertTimeouts
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
 from driftwarden.secrets.by_value.redact import Redactor

@@ -23,10 +23,10 @@ from driftwarden.gate.executor import PlanExecutor
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.gate.rules import build_plan_document
 from driftwarden.gate.scope import build_scope, limit_scan
+from driftwarden.read.access import ReadAccess
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.plan.partners import CompletedRequest
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.scan.read.access import ReadAccess
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
 from driftwarden.secrets.by_value.redact import Redactor

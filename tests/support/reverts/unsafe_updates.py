@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any
 
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 from tests.support.scanners import make_record
 

@@ -9,16 +9,16 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.attribution.events import parse_write_event
+from driftwarden.cloudtrail.event_history import EventHistory
+from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import parse_optional_timestamp, parse_timestamp
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.attribution.events import parse_write_event
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.cloudtrail.marks import RegionMarks
 from tests.support.findings.timelines import make_drifted
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.builders import make_report

@@ -10,8 +10,8 @@ from functools import cache
 from typing import Final, TypeAlias
 
 from driftwarden.aws.clients import Clients
-from driftwarden.scan.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
-from driftwarden.scan.read.scheduler import MAX_ACTIVE_THREADS
+from driftwarden.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY, get_quota
+from driftwarden.read.scheduler import MAX_ACTIVE_THREADS
 from scripts.emulator.server import REGION
 from tests.benchmarks.history import append_history
 

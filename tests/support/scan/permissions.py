@@ -15,13 +15,13 @@ import pytest
 
 from driftwarden.core.model import StackState
 from driftwarden.core.unmanaged import UNMANAGED_STACK
+from driftwarden.read.access import ReadAccess
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.iam_actions import get_iam_action
 from driftwarden.resources.spec.reads import Call
 from driftwarden.scan import stack
-from driftwarden.scan.read.access import ReadAccess
 
 _SCAN_STEPS = ("scan_resources", "_finish_comparison", "_collect_secrets")
 """The functions that send a scan's reads. The first argument of each is the scanners."""

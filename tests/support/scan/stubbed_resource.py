@@ -13,9 +13,9 @@ from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.registry import find_parent_type, select_reader
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings

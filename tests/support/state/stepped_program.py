@@ -16,7 +16,7 @@ import pytest
 from botocore.client import BaseClient
 
 from driftwarden.aws.clients import Clients
-from driftwarden.scan.read import scheduler
+from driftwarden.read import scheduler
 from tests.support.reverts.delays import skip_revert_delays
 
 _TIMEOUT_SECONDS: Final = 60.0

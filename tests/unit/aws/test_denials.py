@@ -12,10 +12,10 @@ from driftwarden.aws.denials import advise_on_denied_read, advise_on_denied_writ
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import SourceKind
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial
+from driftwarden.read.calls import wrap_client_error
 from driftwarden.remediation.permissions.actions import list_read_actions
 from driftwarden.resources.schema.store import list_known_types
 from driftwarden.resources.spec.reads import Call
-from driftwarden.scan.read.calls import wrap_client_error
 from driftwarden.secrets.resolve.fetch import SecretLocation, _describe_error
 from infra.config.models import DeploymentConfig
 from infra.config.tables import ScheduledFleet, WatchedStack

@@ -24,9 +24,9 @@ from cryptography.x509.oid import NameOID
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.tls import share_tls_context
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.code import download_package
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.code import download_package
+from driftwarden.read.quotas import RateLimiter
 
 LOCALHOST = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
 OTHER_HOST = x509.DNSName("elsewhere.example")

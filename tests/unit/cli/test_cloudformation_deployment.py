@@ -8,7 +8,7 @@ import boto3
 import pytest
 
 from driftwarden.core.stacks import SourceKind
-from driftwarden.fleet.deployment.lookup import StackScanTarget
+from driftwarden.deployment.lookup import StackScanTarget
 from infra.config.models import load_config
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, create_queue
 from tests.support.cloudformation.fake import NESTED, FakeCloudFormation

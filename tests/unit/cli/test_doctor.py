@@ -15,18 +15,18 @@ from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.doctor.run import run_checks
+from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.errors import StateNotFound
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import DIGEST_STATE_KEY
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.doctor import INBOX, TOPICS, create_stack, get_subscription
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
 from tests.support.reports.builders import ScannedResource, make_report, make_resource

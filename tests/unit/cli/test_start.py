@@ -11,7 +11,9 @@ import pytest
 pytestmark = pytest.mark.slow
 
 LAZY_MODULES = {
+    "driftwarden.deployment": "only needed for commands that look up the deployment",
     "driftwarden.fleet": "only needed for commands that look up the deployment",
+    "driftwarden.status": "only needed for commands that look up the deployment",
     "driftwarden.gate": "only needed for the revert commands",
     "driftwarden.findings.model.finding": "only needed for finding history",
     "driftwarden.remediation.permissions.actions": "only needed for the permissions command",

@@ -12,6 +12,8 @@ import boto3
 import pytest
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.attribution.events import WriteEvent
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.severity import SeverityLevel
@@ -20,10 +22,8 @@ from driftwarden.findings.model.author import Author, AuthorState
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Timeline
-from driftwarden.reports.storage.keys import build_history_key
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.attribution.events import WriteEvent
+from driftwarden.storage.keys import build_history_key
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state
 from tests.support.findings.severities import make_severity
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext, ComparisonResult
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext, ComparisonResult
 from tests.support.compare.deployed import Diff
 from tests.support.scanners import make_record
 

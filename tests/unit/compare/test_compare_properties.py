@@ -9,20 +9,20 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from driftwarden.compare.canonical.arns import normalize_hosted_zone_id, normalize_log_group_arn
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.compare.canonical.text import (
+from driftwarden.compare.comparison import compare
+from driftwarden.core.model import ResourceState
+from driftwarden.core.pairing import find_unmatched
+from driftwarden.properties.canonical.arns import normalize_hosted_zone_id, normalize_log_group_arn
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import normalize_policy
+from driftwarden.properties.canonical.text import (
     normalize_dns_name,
     normalize_pem,
     normalize_schedule,
     normalize_task_size,
     normalize_timestamp,
 )
-from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.core.model import ResourceState
-from driftwarden.core.pairing import find_unmatched
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 
 pytestmark = pytest.mark.slow

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.differ.list_order import ID_LIST_FORMATS
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema.store import get_schema, list_known_types
 from driftwarden.resources.spec.comparison import ComparisonKind

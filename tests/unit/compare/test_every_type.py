@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.schema.store import get_schema, list_known_types
 from tests.support.resources.schema_values import edit_scalar, generate_value, iter_leaf_paths
 

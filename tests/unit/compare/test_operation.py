@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.properties.rules.context import ComparisonContext
 from tests.support.scanners import make_record
 
 BLUE, GREEN = "arn:targetgroup/blue/1", "arn:targetgroup/green/2"

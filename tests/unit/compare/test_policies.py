@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.canonical.policy import normalize_policy
-from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.model import UNKNOWN, ResourceState
+from driftwarden.properties.canonical.policy import normalize_policy
+from driftwarden.properties.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.model import ABSENT, UNKNOWN, SecretText
+from driftwarden.properties.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 

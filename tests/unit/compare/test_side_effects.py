@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.owners.children import ChildMatcher
-from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.registry import find_parent_type
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 from tests.support.scanners import make_record

@@ -7,9 +7,9 @@ from typing import Any, ClassVar
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.properties.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 MakeSibling = Callable[..., ResourceState]

@@ -14,7 +14,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp, get_current
 from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
-from driftwarden.reports.storage.keys import build_stack_path
+from driftwarden.storage.keys import build_stack_path
 from tests.support.notifications.builders import CRITICAL, EARLIER, NOTICE, A, make_finding, make_history
 from tests.support.tables import table
 

@@ -12,9 +12,9 @@ from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.compare import run
 from driftwarden.core.errors import log_internal_error, summarize_error
 from driftwarden.core.model import ReadFailure, ResourceState
-from driftwarden.scan.read import api
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read import api
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.quotas import RateLimiter
 
 SECRET = "tr0ub4dor-and-3"
 log = logging.getLogger("driftwarden.test")
@@ -71,6 +71,6 @@ def test_reader_error_reports_location(
         record, ReadAccess(region="r", clients=Clients(region="r"), rate_limiter=RateLimiter()), {}
     )
     assert isinstance(result, ReadFailure)
-    assert "ValueError at driftwarden.scan.read.api:" in result.reason
+    assert "ValueError at driftwarden.read.api:" in result.reason
     assert "reading Jobs (AWS::SQS::Queue) failed" in caplog.text
     assert SECRET not in caplog.text + result.reason

@@ -26,9 +26,9 @@ from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, RunOutcome
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.state.lock import LockBody, read_lock
 from driftwarden.state.schema import decode_document, read_document
 from tests.support.state.fake_bucket import FakeStateBucket

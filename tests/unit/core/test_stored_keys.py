@@ -8,8 +8,8 @@ from pydantic import ValidationError
 
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.fleet.discovery.inventory import MemberAccounts
-from driftwarden.fleet.report.document import FleetReport, UnwatchedItem
 from driftwarden.reports.document import ScanReport
+from driftwarden.status.document import FleetReport, UnwatchedItem
 
 SHOP = {"account": "111122223333", "region": "eu-west-1", "stack": "Shop", "source": "cdkd"}
 NOW = "2026-01-01T00:00:00Z"

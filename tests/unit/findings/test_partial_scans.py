@@ -12,8 +12,8 @@ import pytest
 from driftwarden.core.formatting.timestamps import is_before, parse_timestamp
 from driftwarden.core.model import Outcome
 from driftwarden.findings.storage import store as history_store
-from driftwarden.fleet.report.rows import build_row
 from driftwarden.reports.document import ScanReport
+from driftwarden.status.rows import build_row
 from tests.support.findings.timelines import (
     HOUR,
     Factory,

@@ -21,7 +21,7 @@ from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.rules import DecisionRequest, build_decision, build_plan_document
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.storage.location import ReportLocation
 from tests.support.gate.plans import EXECUTION, NOW, make_refusal, make_resource
 
 

@@ -16,21 +16,15 @@ from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
-from driftwarden.fleet.deployment.lookup import Deployment
-from driftwarden.fleet.deployment.region_search import DescribedStack
+from driftwarden.deployment.lookup import Deployment
+from driftwarden.deployment.region_search import DescribedStack
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.client import ApprovalClient, GateResources, PlanStatus
 from driftwarden.gate.documents import Decision, RunOutcome
 from driftwarden.gate.expiry import EndedFindings
 from driftwarden.gate.rules import matches_cancel_input, matches_decide_input
 from driftwarden.gate.run_names import build_run_name
-from tests.support.gate.builders import (
-    make_decision,
-    make_document,
-    make_outcome,
-    make_request,
-    make_step,
-)
+from tests.support.gate.builders import make_decision, make_document, make_outcome, make_request, make_step
 from tests.support.gate.plans import NOW
 from tests.support.raw_body import RawBody
 from tests.support.reports.memory_bucket import MemoryBucket

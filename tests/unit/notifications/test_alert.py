@@ -17,8 +17,8 @@ from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.notifications.alert.message import MAX_SUBJECT_LENGTH, Alert, Headline, format_subject
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.reports.document import ScannerInfo, ScanReport
-from driftwarden.reports.storage.location import ReportLocation
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.location import ReportLocation
 from tests.support.cli.printed_commands import extract_commands
 from tests.support.findings.timelines import ScanTimeline
 from tests.support.notifications.alerts import build_first_alert, format_email

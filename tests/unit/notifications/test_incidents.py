@@ -23,7 +23,7 @@ from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
-from driftwarden.reports.storage.keys import build_stack_path
+from driftwarden.storage.keys import build_stack_path
 from tests.support.findings.severities import make_severity
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.notifications.builders import (

@@ -15,8 +15,8 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome
 from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.storage import store as history_store
-from driftwarden.reports.storage.keys import build_html_key
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import build_html_key
 from tests.support.notifications.alerts import format_email
 from tests.support.reports.builders import ScannedResource
 from tests.support.scan.cloudtrail_records import build_record, build_role_session

@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.lifecycle import apply_scan
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.fleet.report.rows import build_row, build_unscanned_row
 from driftwarden.pages.status import render_status_page
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats import FORMATS
+from driftwarden.status.document import build_fleet_report
+from driftwarden.status.rows import build_row, build_unscanned_row
 from tests.support.findings.events import render_hostile_history
 from tests.support.reports.fixtures import FINISHED
 from tests.support.reports.sample_pages import render_sample_pages

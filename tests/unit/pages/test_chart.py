@@ -8,8 +8,8 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.core.errors import PublishError
-from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.pages.status import render_status_page
+from driftwarden.status.document import build_fleet_report
 from tests.support.findings.events import NOW, add_event, load_events
 from tests.support.reports.fleet_reports import make_row
 from tests.support.reports.html_assertions import ParsedPage, assert_self_contained

@@ -9,9 +9,9 @@ import pytest
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.findings.log.recent import list_recent_objects, load_recent_events
-from driftwarden.fleet.report.document import build_fleet_report
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.sentence import summarize_for_log
+from driftwarden.status.document import build_fleet_report
+from driftwarden.wording.sentence import summarize_for_log
 from tests.support.findings.events import (
     NOW,
     SHOP,

@@ -11,9 +11,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.finding import FindingState
-from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow, build_fleet_report
-from driftwarden.fleet.report.rows import build_row
 from driftwarden.pages.status import render_status_page
+from driftwarden.status.document import FindingRow, FleetReport, StackRow, build_fleet_report
+from driftwarden.status.rows import build_row
 from tests.support.findings.timelines import Factory, ScanTimeline, make_critical, make_drifted
 from tests.support.reports.fleet_reports import NOW, build_row_of_scan, make_finding_row, make_row
 from tests.support.reports.html_assertions import (

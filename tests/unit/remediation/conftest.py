@@ -10,6 +10,9 @@ from botocore.client import BaseClient
 from botocore.validate import ParamValidator
 
 from driftwarden.core.model import ResourceState
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.context import ReadContext
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import DryRun, DryRunner
@@ -18,9 +21,6 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate

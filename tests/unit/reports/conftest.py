@@ -1,25 +1,5 @@
 """Fixtures for report tests."""
 
-from tests.support.reports.fixtures import (
-    destinations,
-    document,
-    drifted,
-    fail_operation,
-    failure_report,
-    finding,
-    redactor,
-    timeline,
-)
-from tests.support.reports.fleet_reports import report
+from tests.support.reports.fixtures import document, drifted, failure_report, finding, redactor, timeline
 
-__all__ = [
-    "destinations",
-    "document",
-    "drifted",
-    "fail_operation",
-    "failure_report",
-    "finding",
-    "redactor",
-    "report",
-    "timeline",
-]
+__all__ = ["document", "drifted", "failure_report", "finding", "redactor", "timeline"]

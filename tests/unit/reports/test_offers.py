@@ -12,9 +12,9 @@ from driftwarden.core.finding_status import Certainty, ChangeActor
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry, FindingView, describe_edits
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands
+from driftwarden.wording.description import Entry, FindingView, describe_edits
 from tests.support.scanners import REF, make_record, scan_offline
 
 COMMANDS = StackCommands(REF)

@@ -9,10 +9,10 @@ import pytest
 
 from driftwarden.compare.comparison import compare
 from driftwarden.compare.coverage import find_gaps, is_editable
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import is_within
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.registry import get_declaration, list_types
 from driftwarden.resources.schema.store import get_schema, list_known_types
 

@@ -8,11 +8,11 @@ from functools import cache
 
 import pytest
 
-from driftwarden.compare.severity.rule import ANY_DEPTH, BuiltinRule
-from driftwarden.compare.severity.rules import RULES
 from driftwarden.resources.registry import find_service_reader, get_declaration
 from driftwarden.resources.schema.store import get_schema, list_known_types
 from driftwarden.resources.schema.types import Shape
+from driftwarden.severity.rule import ANY_DEPTH, BuiltinRule
+from driftwarden.severity.rules import RULES
 
 MAX_DEPTH = 6
 

@@ -13,14 +13,14 @@ from botocore.client import BaseClient
 from driftwarden.aws.clients import Clients
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, LiveResource, PropertyPath, ResourceState
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.context import ReadContext
+from driftwarden.read.engine import read_declared_type, read_property
+from driftwarden.read.quotas import RateLimiter
+from driftwarden.read.unmodeled_nested import fill_unmodeled_fields
+from driftwarden.read.unread_fields import drop_unread_fields
 from driftwarden.resources.registry import list_types
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.engine import read_declared_type, read_property
-from driftwarden.scan.read.quotas import RateLimiter
-from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
-from driftwarden.scan.read.unread_fields import drop_unread_fields
 from scripts.generate.stub_reads import NESTED_TYPES, build_physical_id, build_properties, deny_only
 from tests.support.cli.runner import use_fake_credentials
 

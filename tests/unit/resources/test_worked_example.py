@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any, Final
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.types import ResourceType
 from tests.support.reverts.requests import capture_writes
 from tests.support.scanners import make_record

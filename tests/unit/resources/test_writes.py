@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from botocore.model import Shape, StructureShape
 
-from driftwarden.compare.rules.type_rules import get_type_rules
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.remediation.write.declarations import (
     get_removed_paths,
     get_tag_fields,

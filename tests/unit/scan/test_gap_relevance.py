@@ -12,8 +12,8 @@ from driftwarden.core.findings import StackReport
 from driftwarden.core.model import PropertyPath, ResourceState, UnknownValue
 from driftwarden.core.property_paths import map_leaves, replace_value
 from driftwarden.core.unknown_values import format_unknown
-from driftwarden.reports.display import list_warnings, summarize_gaps
 from driftwarden.reports.text import format_report
+from driftwarden.wording.display import list_warnings, summarize_gaps
 from tests.support.scanners import make_record, scan_offline
 
 

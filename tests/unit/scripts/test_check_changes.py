@@ -39,7 +39,7 @@ def test_module_selects_related_test(module: str, test: str) -> None:
 @pytest.mark.parametrize(
     ("module", "test"),
     [
-        (f"{CORE}/scan/snapshots/store.py", "unit/scan/read/test_scheduler.py"),
+        (f"{CORE}/scan/snapshots/store.py", "unit/read/test_scheduler.py"),
         (f"{CORE}/resources/services/sqs.py", "integration/resources/services/test_rds.py"),
         ("tests/conftest.py", "e2e/test_fleet.py"),
     ],

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT, NotComparedCause, PropertyPath
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.fetch import UnresolvedReference
 from tests.support.scanners import make_record

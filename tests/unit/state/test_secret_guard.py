@@ -223,7 +223,7 @@ def test_only_known_modules_write_into_the_state_bucket() -> None:
     writing = re.compile(r"bucket\.put\(|\.put_object\(")
     users = {
         str(module.relative_to(PACKAGE_ROOT))
-        for package in ("state", "remediation", "secrets", "scan/read", "compare")
+        for package in ("state", "remediation", "secrets", "read", "compare", "properties", "severity")
         for module in (PACKAGE_ROOT / package).rglob("*.py")
         if writing.search(module.read_text(encoding="utf-8"))
     }

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.reports.storage.keys import build_watchlist_key
+from driftwarden.storage.keys import build_watchlist_key
 from tests.support.memory.commands import run, run_status
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error

@@ -17,9 +17,9 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.latest import load_latest_report, load_report_at
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.latest import load_latest_report, load_report_at
+from driftwarden.storage.s3 import ReportBucket
 
 
 @dataclass(frozen=True, slots=True)

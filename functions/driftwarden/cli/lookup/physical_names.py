@@ -15,18 +15,18 @@ from typing import Final
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.session import CommandSession
+from driftwarden.cloudtrail.attribution.events import get_resource_names
+from driftwarden.cloudtrail.attribution.resource_names import split_names
+from driftwarden.cloudtrail.event_sources import get_event_source
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import ConfigurationError, DeploymentNotFound, PublishError, StateError
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan.cloudtrail.attribution.events import get_resource_names
-from driftwarden.scan.cloudtrail.attribution.resource_names import split_names
-from driftwarden.scan.cloudtrail.event_sources import get_event_source
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.s3 import ReportBucket
 
 ARN: Final = re.compile(
     r"arn:[\w-]+:(?P<service>[\w-]+):(?P<region>[\w-]*):(?P<account>\d*)(?:aws)?:(?P<resource>.+)"

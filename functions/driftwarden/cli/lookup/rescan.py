@@ -12,9 +12,9 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
-from driftwarden.fleet.deployment.lookup import Deployment
-from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.deployment.lookup import Deployment
+from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.deployment.watched import WatchedStacks
 
 _MAX_CONCURRENT_SCANS: Final = 8
 

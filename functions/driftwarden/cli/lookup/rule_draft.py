@@ -11,6 +11,7 @@ from typing import Final
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.lookup.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
 from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
+from driftwarden.cli.lookup.rule_text import append_rule, remove_ignore_rules
 from driftwarden.cli.lookup.selection import SelectedFinding, require_own_account
 from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
 from driftwarden.cli.session import CommandSession
@@ -22,7 +23,6 @@ from driftwarden.core.rules.rule_file import parse_rule_file
 from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import decode_text, read_text, replace_text
 from driftwarden.keep.values.eligibility import has_opaque_variable
-from driftwarden.reports.rule_text import append_rule, remove_ignore_rules
 from driftwarden.state.control import ControlStore, open_control_store
 
 LOCAL_RULE_NOTE: Final = "A rule applies in every account and region that you scan with this file."

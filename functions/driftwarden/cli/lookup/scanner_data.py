@@ -1,6 +1,6 @@
 """Find the snapshots and histories that a deployment's scanners store.
 
-With these and a fleet's marks (see `scan/cloudtrail/event_history.py`), a command gets the same result as a
+With these and a fleet's marks (see `cloudtrail/event_history.py`), a command gets the same result as a
 scheduled scan.
 """
 
@@ -12,21 +12,21 @@ from functools import cache, partial
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
+from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.event_history import EventHistory
+from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.model import StackState
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
+from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history, load_valid_history
-from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.reports.document import ScannerInfo
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.organization import load_members
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
-from driftwarden.scan.cloudtrail.event_history import EventHistory
-from driftwarden.scan.cloudtrail.marks import RegionMarks
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.organization import load_members
+from driftwarden.storage.s3 import ReportBucket
 
 
 def require_reports_bucket(session: CommandSession) -> ReportBucket:

@@ -12,7 +12,7 @@ from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails, scan_stacks
 
 if TYPE_CHECKING:
-    from driftwarden.reports.storage.s3 import ReportBucket
+    from driftwarden.storage.s3 import ReportBucket
 
 
 def build_scan_settings(

@@ -42,11 +42,11 @@ from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.description import FindingView
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import FindingView
 
 
 class Target(NamedTuple):

@@ -18,9 +18,9 @@ from driftwarden.core.formatting.names import suggest_names
 from driftwarden.core.model import StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.core.stacks import StackRef
-from driftwarden.reports.display import format_location
 from driftwarden.scan.evaluate.finding_ids import select_findings
 from driftwarden.scan.settings import ScanSettings
+from driftwarden.wording.display import format_location
 
 if TYPE_CHECKING:
     from driftwarden.findings.model.history import FindingHistory

@@ -17,14 +17,14 @@ from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.log.event import FindingEvent
-from driftwarden.fleet.deployment.account_check import check_account
-from driftwarden.fleet.deployment.filters import StackFilter
-from driftwarden.fleet.deployment.status import EstateStatus
 from driftwarden.fleet.discovery.sources import StateSource
-from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow, build_fleet_report
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.account_check import check_account
+from driftwarden.status.document import FindingRow, FleetReport, StackRow, build_fleet_report
+from driftwarden.status.filters import StackFilter
+from driftwarden.status.loader import EstateStatus
+from driftwarden.storage.s3 import ReportBucket
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,4 +1,4 @@
-"""Converts what the commands know about a finding to the input of `reports/description.py`."""
+"""Converts what the commands know about a finding to the input of `wording/description.py`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
-from driftwarden.reports.description import FindingView, to_sentence
+from driftwarden.wording.description import FindingView, to_sentence
 
 
 def convert_tracked(finding_id: str, tracked: TrackedFinding, reported: Finding | None = None) -> FindingView:

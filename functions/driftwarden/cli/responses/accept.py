@@ -17,6 +17,7 @@ from driftwarden.cli.lookup.rule_draft import (
     open_local_rules,
     open_stack_control,
 )
+from driftwarden.cli.lookup.rule_text import format_ignore_rule
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
 from driftwarden.cli.options import check_acceptance_reason
 from driftwarden.cli.responses.proposal import (
@@ -39,11 +40,10 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.stacks import StackId
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
-from driftwarden.reports.description import FindingView
-from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
 from driftwarden.state.control import ControlStore
+from driftwarden.wording.description import FindingView
 
 
 class _Reviewed(NamedTuple):

@@ -18,6 +18,7 @@ from driftwarden.cli.lookup.rule_draft import (
     open_stored_rules,
 )
 from driftwarden.cli.lookup.rule_matching import is_written_by
+from driftwarden.cli.lookup.rule_text import format_author_rule, format_creator_rule, format_ignore_rule
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
 from driftwarden.cli.options import require_rule_reason
 from driftwarden.cli.responses.matches import find_matches, locate_rules
@@ -42,9 +43,8 @@ from driftwarden.core.model import PropertyPath
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.description import Entry
-from driftwarden.reports.rule_text import format_author_rule, format_creator_rule, format_ignore_rule
 from driftwarden.resources.registry import get_declaration
+from driftwarden.wording.description import Entry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

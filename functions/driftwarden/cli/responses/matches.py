@@ -19,9 +19,9 @@ from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.latest import load_report_at
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.latest import load_report_at
+from driftwarden.storage.s3 import ReportBucket
 
 
 def find_matches(

@@ -15,7 +15,7 @@ from driftwarden.core.errors import PublishError, UsageError
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_valid_history
-from driftwarden.reports.description import Entry, describe_edits
+from driftwarden.wording.description import Entry, describe_edits
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -18,7 +18,7 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.remediation.accept import AcceptedValue, find_refusal
-from driftwarden.reports.description import describe_suppression
+from driftwarden.wording.description import describe_suppression
 
 
 class NotAcceptableError(Exception):

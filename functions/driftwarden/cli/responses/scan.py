@@ -7,7 +7,7 @@ from driftwarden.cli.lookup.rescan import run_scanner
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import DriftwardenError, iter_causes
 from driftwarden.core.stacks import StackId
-from driftwarden.fleet.deployment.watched import WatchedStacks
+from driftwarden.deployment.watched import WatchedStacks
 
 
 def scan_stack(session: CommandSession, stack: StackId) -> str:

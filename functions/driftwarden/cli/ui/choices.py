@@ -13,7 +13,6 @@ from driftwarden.cli.lookup.findings import StoredFinding, load_stored_stack, se
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.responses.review import NotAcceptableError, review_finding
 from driftwarden.cli.session import CommandSession
-from driftwarden.compare.severity.revert_concerns import may_be_containment
 from driftwarden.core.finding_ids import complete_id
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
@@ -25,11 +24,12 @@ from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.pages.stacks import StackView
-from driftwarden.reports.description import Entry, FindingView, find_edit
-from driftwarden.reports.next_steps import NextStep
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import Offer, StackCommands
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.severity.revert_concerns import may_be_containment
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import Entry, FindingView, find_edit
+from driftwarden.wording.next_steps import NextStep
 
 _CONTAINMENT: Final = "It may have been changed to contain an incident. Ask its author before you undo it."
 _MASKED: Final = "Its live value is masked, and may be a secret that is in use. Ask its author first."

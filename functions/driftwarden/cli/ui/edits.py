@@ -28,8 +28,8 @@ from driftwarden.findings.log.event import EventType
 from driftwarden.gate.seen_values import SeenValue
 from driftwarden.pages.history import HistoryRow
 from driftwarden.pages.values import list_value_changes
-from driftwarden.reports.description import describe_baseline, to_sentence
-from driftwarden.reports.display import format_location
+from driftwarden.wording.description import describe_baseline, to_sentence
+from driftwarden.wording.display import format_location
 
 _CHANGED: Final = (
     "The edit has changed since its page was loaded, so nothing was done. This is its present state."

@@ -19,9 +19,9 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.formatting.sanitize import has_readable_text
 from driftwarden.core.formatting.timestamps import format_age, format_timestamp
 from driftwarden.findings.log.description import quote_name
+from driftwarden.pages.render import render_page
 from driftwarden.pages.stacks import StackView, lay_out_edit
-from driftwarden.reports.description import shorten_callers
-from driftwarden.reports.html_page import render_page
+from driftwarden.wording.description import shorten_callers
 
 
 class PageMessage(NamedTuple):

@@ -18,12 +18,12 @@ from driftwarden.cli.ui.frame import PageMessage, RowFilter, Site, get_search
 from driftwarden.cli.ui.workspace import LoadedStatus
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.names import format_count
-from driftwarden.fleet.report.document import StackRow
-from driftwarden.fleet.report.edits import StackEdit
 from driftwarden.pages.chart import build_chart
 from driftwarden.pages.history import HistoryRow, summarize_history
 from driftwarden.pages.stacks import StackView
 from driftwarden.pages.status import find_shared_edit, list_cards, list_shared_edits, summarize_status
+from driftwarden.status.document import StackRow
+from driftwarden.status.edits import StackEdit
 
 T = TypeVar("T")
 

@@ -17,17 +17,17 @@ from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import CredentialsError
 from driftwarden.core.stacks import StackId
+from driftwarden.deployment.lookup import Deployment
 from driftwarden.findings.log.event import EventType
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
-from driftwarden.fleet.deployment.lookup import Deployment
-from driftwarden.fleet.deployment.status import load_status
-from driftwarden.fleet.report.document import FleetReport, StackRow
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.pages.history import HistoryRow, index_requests, list_history_rows
 from driftwarden.pages.stacks import StackView, list_stack_views
-from driftwarden.reports.storage.keys import EVENT_CACHE_KEY
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.status.document import FleetReport, StackRow
+from driftwarden.status.loader import load_status
+from driftwarden.storage.keys import EVENT_CACHE_KEY
+from driftwarden.storage.s3 import ReportBucket
 
 _MAX_AGE: Final = timedelta(seconds=30)
 _GENERATED_SESSION: Final = re.compile(r"/botocore-session-\d+$")

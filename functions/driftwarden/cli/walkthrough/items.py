@@ -21,12 +21,12 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.fleet.report.document import FindingRow, FleetReport
-from driftwarden.reports.description import FindingView, find_edit
-from driftwarden.reports.display import format_location, sort_findings
 from driftwarden.reports.offers import select_offer
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.document import FindingRow, FleetReport
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import FindingView, find_edit
+from driftwarden.wording.display import format_location, sort_findings
 
 _REPEATED_OPTIONS: Final = (
     "source", "profile", "role_arn", "state_bucket", "state_prefix", "control_bucket", "reports_bucket",

@@ -19,10 +19,10 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.description import Entry
-from driftwarden.reports.display import format_levels
 from driftwarden.reports.offers import can_accept_with_another
 from driftwarden.reports.text import SEVERITY_STYLES, format_entry
+from driftwarden.wording.description import Entry
+from driftwarden.wording.display import format_levels
 
 _MAX_LISTED: Final = 10
 

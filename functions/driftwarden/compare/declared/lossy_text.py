@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
+from driftwarden.properties.canonical.document import try_parse_json
 
 _NON_ASCII: Final = re.compile(r"[^\x00-\x7f]")
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]+={0,2}")

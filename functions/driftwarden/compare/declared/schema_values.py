@@ -7,9 +7,9 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.properties import WILDCARD
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.properties import WILDCARD
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.schema.types import SchemaPath, Shape
 from driftwarden.resources.spec.converters import tag_map

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES, NormalizedTags, normalize_tags
 from driftwarden.compare.declared.lossy_text import restore_text
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
+from driftwarden.properties.canonical.tags import TAG_FIELD_NAMES, NormalizedTags, normalize_tags
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.spec.siblings import list_or_empty
 
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any
 
-from driftwarden.compare.rules.properties import WILDCARD, PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex
 from driftwarden.core.property_paths import get_value, map_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
+from driftwarden.properties.rules.properties import WILDCARD, PropertyContext
 from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.siblings import list_or_empty
 

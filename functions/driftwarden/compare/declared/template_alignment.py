@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.registry import get_declaration
 
 

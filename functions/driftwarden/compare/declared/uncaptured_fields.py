@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import Properties, ResourceState
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.schema.types import SchemaPath
 
 

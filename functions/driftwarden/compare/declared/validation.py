@@ -23,9 +23,9 @@ from driftwarden.compare.declared.schema_values import (
     list_violated_keywords,
     map_schema_nodes,
 )
-from driftwarden.compare.rules.properties import WILDCARD
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import is_within
+from driftwarden.properties.rules.properties import WILDCARD
 from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 

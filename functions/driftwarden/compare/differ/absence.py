@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.rules.blocks import is_disabled, is_empty
-from driftwarden.compare.rules.explain import Verdict, trace_rule
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
 from driftwarden.core.property_paths import is_within
+from driftwarden.properties.canonical.scalars import stringify_scalar
+from driftwarden.properties.rules.blocks import is_disabled, is_empty
+from driftwarden.properties.rules.explain import Verdict, trace_rule
+from driftwarden.properties.rules.properties import PropertyContext
 
 
 @trace_rule("The value is empty, is the default, or has only tags that AWS generates.", Verdict.DEFAULT)

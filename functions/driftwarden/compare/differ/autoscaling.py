@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.type_rules import get_type_rules
-from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.siblings import ChainedLookup, ScalingRange, SiblingLookup
+from driftwarden.severity.values import parse_number
 
 
 def is_in_scaling_range(

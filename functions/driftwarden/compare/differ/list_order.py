@@ -9,10 +9,10 @@ import re
 from collections.abc import Hashable, Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.scalars import stringify_scalar
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import UNKNOWN
+from driftwarden.properties.canonical.scalars import stringify_scalar
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.tags import is_tag_property
 

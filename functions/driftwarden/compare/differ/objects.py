@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from typing import Any
 
-from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.rules.blocks import has_enabled_false, is_empty
-from driftwarden.compare.rules.explain import Verdict, record_decision
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.properties.canonical.equality import is_canonically_equal
+from driftwarden.properties.rules.blocks import has_enabled_false, is_empty
+from driftwarden.properties.rules.explain import Verdict, record_decision
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.schema.store import was_path_known
 
 

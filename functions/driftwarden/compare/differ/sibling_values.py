@@ -14,10 +14,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.pairing import ListIndex
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByKey, MatchOne, list_or_empty, refers_to
 
 TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]

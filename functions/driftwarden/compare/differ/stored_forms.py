@@ -8,15 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.text import is_version_prefix
-from driftwarden.compare.canonical.transform import matches_transform
 from driftwarden.compare.declared.template import TemplateView
-from driftwarden.compare.rules.explain import trace_rule
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.equivalence import ValueComparator
 from driftwarden.compare.values.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.pairing import match_in_any_order
+from driftwarden.properties.canonical.text import is_version_prefix
+from driftwarden.properties.canonical.transform import matches_transform
+from driftwarden.properties.rules.explain import trace_rule
+from driftwarden.properties.rules.properties import PropertyContext
 
 
 @trace_rule("The name is the recorded physical name, or the declared name with the stack's prefix.")

@@ -11,20 +11,20 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.absence import is_unset
 from driftwarden.compare.differ.sibling_values import has_policy_resource
 from driftwarden.compare.differ.user_values import is_public_or_cross_account, looks_user_added
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.explain import Verdict, record_decision, trace_elements
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.pairing import ListIndex
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.explain import Verdict, record_decision, trace_elements
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 

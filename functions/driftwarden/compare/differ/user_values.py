@@ -6,15 +6,15 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.arns import ARN
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import get_statements, is_policy
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.blocks import is_deeply_empty, is_disabled
-from driftwarden.compare.rules.properties import WILDCARD, PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.canonical.arns import ARN
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import get_statements, is_policy
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.blocks import is_deeply_empty, is_disabled
+from driftwarden.properties.rules.properties import WILDCARD, PropertyContext
 
 
 def looks_user_added(differ: ResourceDiffer, prop: PropertyContext, actual: Any) -> bool:

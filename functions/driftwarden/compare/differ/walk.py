@@ -18,8 +18,6 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from driftwarden.compare.canonical.document import is_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.declared.template import TemplateView, is_declared, mark_unknown_values
 from driftwarden.compare.differ.absence import is_confirmed_absent, is_omitted, is_unset, may_be_missing
 from driftwarden.compare.differ.autoscaling import is_in_scaling_range
@@ -39,9 +37,17 @@ from driftwarden.compare.differ.stored_forms import (
     is_physical_name,
     is_within_declared_version,
 )
-from driftwarden.compare.rules.blocks import is_deeply_empty, is_disabled, is_empty
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import (
+from driftwarden.compare.values.documents import parse_documents
+from driftwarden.compare.values.equivalence import ValueComparator, is_inactive_setting
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.pairing import find_unmatched, has_partners, match_in_any_order
+from driftwarden.core.property_paths import is_within
+from driftwarden.properties.canonical.document import is_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.blocks import is_deeply_empty, is_disabled, is_empty
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import (
     ElementCheck,
     Verdict,
     discard_decisions_if_false,
@@ -52,13 +58,7 @@ from driftwarden.compare.rules.explain import (
     trace_elements,
     trace_rule,
 )
-from driftwarden.compare.rules.properties import PropertyContext, get_record_context
-from driftwarden.compare.values.documents import parse_documents
-from driftwarden.compare.values.equivalence import ValueComparator, is_inactive_setting
-from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.core.pairing import find_unmatched, has_partners, match_in_any_order
-from driftwarden.core.property_paths import is_within
+from driftwarden.properties.rules.properties import PropertyContext, get_record_context
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.siblings import list_or_empty
 

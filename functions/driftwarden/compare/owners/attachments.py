@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.undeclared import find_undeclared
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.resources.spec.siblings import list_or_empty
 
 

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.owners.child_definitions import matches_definition
 from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.arns import get_arn_account
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy, normalize_policy
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 
 HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or an unknown value.")

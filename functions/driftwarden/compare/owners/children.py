@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.compare.canonical.arns import SECRET_SUFFIX
 from driftwarden.compare.owners.child_contents import request_creates_child
 from driftwarden.compare.owners.child_definitions import MASK, matches_definition
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.canonical.arns import SECRET_SUFFIX
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls

@@ -12,10 +12,10 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.owners.sdk_values import apply_sdk_calls
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import trace_rule
-from driftwarden.compare.rules.properties import WILDCARD, PropertyContext, get_record_context
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import trace_rule
+from driftwarden.properties.rules.properties import WILDCARD, PropertyContext, get_record_context
 from driftwarden.resources.schema.types import SchemaPath
 from driftwarden.resources.spec.controllers import ControlledValue, Controller
 from driftwarden.resources.spec.responses import get_path

@@ -10,10 +10,10 @@ from typing import Final
 
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.foreign_values import iter_declarations
-from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, ForeignResource, Properties, ResourceState
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.resources.registry import get_declaration
 
 _TARGET_PROPERTIES: Final = frozenset({"Groups", "Roles", "Users"})

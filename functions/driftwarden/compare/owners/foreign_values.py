@@ -11,15 +11,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION, check_values
 from driftwarden.compare.owners.controllers import apply_controllers
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO, YES, Answer, combine_any
 from driftwarden.core.model import UNKNOWN, ForeignResource, ResourceState
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from driftwarden.compare.owners.children import list_parent_names
 from driftwarden.compare.owners.shared_property import EmptyStack
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import parse_resource_name
 

@@ -12,8 +12,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.sibling_values import has_policy_resource
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.duplicate_declarations import (
@@ -24,8 +22,6 @@ from driftwarden.compare.owners.duplicate_declarations import (
 from driftwarden.compare.owners.foreign_values import check_candidates, check_policy, iter_declarations
 from driftwarden.compare.owners.possible_owners import check_additions, check_value, find_undeployed_owners
 from driftwarden.compare.owners.shared_property import SharedProperty, list_shared_properties
-from driftwarden.compare.rules.context import ComparisonResult
-from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.answer import combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
@@ -33,6 +29,10 @@ from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_masked, is_hidden
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonResult
+from driftwarden.properties.rules.elements import replace_element
 
 
 def apply_ownership(

@@ -11,7 +11,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.absence import is_unset
 from driftwarden.compare.owners.foreign_values import check_candidates, iter_declarations
 from driftwarden.compare.owners.shared_property import SharedProperty
@@ -20,6 +19,7 @@ from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.resources.spec.siblings import list_or_empty
 
 

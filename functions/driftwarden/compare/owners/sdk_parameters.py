@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.registry import get_declared_properties
 from driftwarden.resources.spec.converters import Converter
 from driftwarden.resources.spec.prop import Prop

@@ -11,16 +11,16 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.undeclared import find_undeclared
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.sdk_parameters import iter_sent_elements, list_sent_values
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.sdk_calls import SdkCall, list_sdk_calls

@@ -16,14 +16,14 @@ from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.sibling_values import remove_owned_values
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.foreign_values import check_policy
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, Properties, PropertyPath, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.core.stacks import StackRef
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.siblings import (
     MatchByField,
     MatchByKey,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json, try_parse_yaml
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.string_rules import is_verbatim_text
+from driftwarden.properties.canonical.document import try_parse_json, try_parse_yaml
+from driftwarden.properties.rules.properties import PropertyContext
 
 
 def parse_documents(prop: PropertyContext, expected: Any, actual: Any) -> tuple[Any, Any] | None:

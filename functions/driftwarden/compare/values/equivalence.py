@@ -16,20 +16,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.canonical import arns, graphql, scalars, text
-from driftwarden.compare.canonical.equality import is_canonically_equal
-from driftwarden.compare.canonical.policy import (
-    PolicyContext,
-    get_statements,
-    normalize_policy,
-    omits_resource,
-)
-from driftwarden.compare.canonical.tags import NormalizedTags, normalize_tags
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.blocks import is_disabled, is_empty
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import Verdict, trace_rule
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.documents import parse_documents
 from driftwarden.compare.values.kms import is_same_key
 from driftwarden.compare.values.string_rules import (
@@ -39,6 +25,20 @@ from driftwarden.compare.values.string_rules import (
     is_verbatim_text,
 )
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState, SecretText
+from driftwarden.properties.canonical import arns, graphql, scalars, text
+from driftwarden.properties.canonical.equality import is_canonically_equal
+from driftwarden.properties.canonical.policy import (
+    PolicyContext,
+    get_statements,
+    normalize_policy,
+    omits_resource,
+)
+from driftwarden.properties.canonical.tags import NormalizedTags, normalize_tags
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.blocks import is_disabled, is_empty
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import Verdict, trace_rule
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.networks import normalize_cidr, normalize_ip_protocol
 from driftwarden.resources.spec.tags import is_aws_managed_tag, is_tag_property

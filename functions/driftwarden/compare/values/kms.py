@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from driftwarden.compare.canonical.arns import ARN
-from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.properties.canonical.arns import ARN
+from driftwarden.properties.rules.context import ComparisonContext
 
 ALIAS = re.compile(r"(?:arn:aws[\w-]*:kms:[^:]*:[^:]*:)?(alias/.+)")
 """`alias/orders`, or its ARN."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import cache
 
-from driftwarden.compare.rules import name_rules
-from driftwarden.compare.rules.properties import WILDCARD, PropertyContext
+from driftwarden.properties.rules import name_rules
+from driftwarden.properties.rules.properties import WILDCARD, PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 
 

@@ -17,7 +17,6 @@ from itertools import takewhile
 from typing import Any, Final
 
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.rules.properties import to_wildcard_path
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.formatting.names import join_names
@@ -28,6 +27,7 @@ from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
+from driftwarden.properties.rules.properties import to_wildcard_path
 from driftwarden.reports.document import Notice
 from driftwarden.resources.registry import find_parent_type, select_reader
 from driftwarden.secrets.by_value.redact import Redactor

@@ -8,9 +8,9 @@ from driftwarden.core.formatting.timestamps import parse_optional_timestamp
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.model import NotComparedCause
 from driftwarden.findings.model.history import OTHER_RESOURCES, FindingHistory, LastScan
-from driftwarden.reports.display import format_gap, list_unsupported, list_warnings, sort_gaps
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import build_html_key, build_latest_key, build_report_key
+from driftwarden.storage.keys import build_html_key, build_latest_key, build_report_key
+from driftwarden.wording.display import format_gap, list_unsupported, list_warnings, sort_gaps
 
 _MAX_GAPS: Final = 10
 _MAX_GAP_LENGTH: Final = 300

@@ -23,8 +23,8 @@ from driftwarden.findings.log.event import (
 )
 from driftwarden.findings.log.objects import LogObject
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
-from driftwarden.reports.description import AUTHOR_PREFIXES, ResourceName, summarize_edit
-from driftwarden.reports.storage.keys import GATE_LOG
+from driftwarden.storage.keys import GATE_LOG
+from driftwarden.wording.description import AUTHOR_PREFIXES, ResourceName, summarize_edit
 
 _GATE_ACTIONS: Final = frozenset(
     {EventType.REQUESTED, EventType.APPROVED, EventType.REJECTED, EventType.CANCELLED}

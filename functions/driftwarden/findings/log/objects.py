@@ -10,9 +10,9 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.log.event import SCAN_EVENTS, FindingEvent
-from driftwarden.reports.storage.conditional import put_if_unchanged
-from driftwarden.reports.storage.keys import SCAN_LOG, build_log_key, parse_stack_key
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.conditional import put_if_unchanged
+from driftwarden.storage.keys import SCAN_LOG, build_log_key, parse_stack_key
+from driftwarden.storage.s3 import ReportBucket
 
 log = logging.getLogger(__name__)
 

@@ -16,8 +16,8 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
-from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import GATE_LOG, SCAN_LOG
+from driftwarden.storage.s3 import ReportBucket
 
 MAX_OBJECTS: Final = 1_000
 MAX_BYTES: Final = 4 * 2**20

@@ -7,7 +7,7 @@ from typing import Annotated, Final, Literal
 from driftwarden.core.finding_status import Certainty, ChangeActor, MissingAuthor, append_earlier_writers
 from driftwarden.core.formatting.timestamps import format_optional_timestamp, format_timestamp
 from driftwarden.core.json_model import OptionalTime, Time
-from driftwarden.reports.stored_dataclasses import StoredDataclass
+from driftwarden.core.stored_dataclasses import StoredDataclass
 
 CLOUDFORMATION_TOOL: Final = "CloudFormation"
 """The `Writer.tool` of a request that CloudFormation made for its caller."""

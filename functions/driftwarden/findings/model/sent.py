@@ -8,7 +8,7 @@ from pydantic import Field
 
 from driftwarden.core.json_model import LenientModel, OptionalTime, Time
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.stored_dataclasses import StoredDataclass
+from driftwarden.core.stored_dataclasses import StoredDataclass
 
 IN_DIGEST: Final = "digest"
 """The `SentAlert.grouping` of a change that was queued for the digest."""

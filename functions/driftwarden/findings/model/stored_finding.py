@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import BeforeValidator, PlainSerializer
 
+from driftwarden.core.stored_dataclasses import StoredDataclass, dump_dataclass
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.parts import (
     Assessment,
@@ -18,7 +19,6 @@ from driftwarden.findings.model.parts import (
     TrackedResource,
     ValueDetails,
 )
-from driftwarden.reports.stored_dataclasses import StoredDataclass, dump_dataclass
 
 _PARTS: Final[dict[str, Any]] = {
     "resource": Annotated[TrackedResource, StoredDataclass()],

@@ -20,9 +20,9 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.notices.retained import describe_retained
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.reports.description import describe_suppression
-from driftwarden.reports.display import format_difference, format_location
 from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.wording.description import describe_suppression
+from driftwarden.wording.display import format_difference, format_location
 
 _MAX_PENDING: Final = 1_000
 _LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject", "outdatedObject"})

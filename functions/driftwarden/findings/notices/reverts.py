@@ -12,8 +12,8 @@ from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice
+from driftwarden.wording.display import format_location
 
 
 def check_reverts(history: FindingHistory, scan: IndexedScan) -> FindingHistory:

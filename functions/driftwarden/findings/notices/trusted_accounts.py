@@ -8,8 +8,8 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.moves import move_findings
-from driftwarden.reports.display import format_location
 from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.wording.display import format_location
 
 
 def build_trust_notices(history: FindingHistory, document: ScanReport) -> dict[str, Notice]:

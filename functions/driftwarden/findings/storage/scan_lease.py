@@ -14,10 +14,10 @@ from driftwarden.findings.model.finding import has_valid_keys
 from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.model.stored_finding import StoredTrackedFinding
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.conditional import delete_if_unchanged, put_if_unchanged
-from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import build_corrupt_prefix, build_lease_key
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.conditional import delete_if_unchanged, put_if_unchanged
+from driftwarden.storage.corrupt import preserve_invalid
+from driftwarden.storage.keys import build_corrupt_prefix, build_lease_key
+from driftwarden.storage.s3 import ReportBucket
 
 _MAX_ATTEMPTS: Final = 3
 _MAX_DURATION: Final = timedelta(hours=1)

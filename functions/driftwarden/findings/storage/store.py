@@ -11,10 +11,10 @@ from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.facts import AccountFacts, Facts
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.storage.conditional import build_unreadable_error, put_if_unchanged
-from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import build_account_key, build_corrupt_prefix, build_history_key
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.conditional import build_unreadable_error, put_if_unchanged
+from driftwarden.storage.corrupt import preserve_invalid
+from driftwarden.storage.keys import build_account_key, build_corrupt_prefix, build_history_key
+from driftwarden.storage.s3 import ReportBucket
 
 _MAX_ATTEMPTS: Final = 50
 """A conflict means that another writer has succeeded, and many listed scanners can share one object."""

@@ -9,13 +9,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.compare.severity.policies import is_allow
-from driftwarden.compare.severity.statements import index_statements, remove_statements
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.parts import Grants
 from driftwarden.findings.model.value_hashes import hash_shown_value
+from driftwarden.severity.policies import is_allow
+from driftwarden.severity.statements import index_statements, remove_statements
 
 _MAX_GRANTS: Final = 100
 

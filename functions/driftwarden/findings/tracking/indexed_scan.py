@@ -11,7 +11,6 @@ from datetime import timedelta
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.exit_codes import is_incomplete
 from driftwarden.core.findings import Finding, GapCause, ResourceResult
 from driftwarden.core.formatting.paths import parse_path
@@ -28,6 +27,7 @@ from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
+from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
 

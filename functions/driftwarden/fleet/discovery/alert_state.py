@@ -9,8 +9,8 @@ from pydantic import Field
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.storage.store import StoredFacts, locate_facts
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.reports.storage.keys import build_fleet_key, build_stack_path
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import build_fleet_key, build_stack_path
+from driftwarden.storage.s3 import ReportBucket
 
 
 class AlertState(Facts):

@@ -27,10 +27,10 @@ from driftwarden.core.model import REGION_PATTERN
 from driftwarden.core.stack_query import is_pattern
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.fleet.discovery.sources import StateSource
-from driftwarden.reports.storage.keys import encode_segment
 from driftwarden.scan.sources import open_source
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.source import StackSource
+from driftwarden.storage.keys import encode_segment
 
 _DENIED_REGION: Final = "A service control policy denies cloudformation:ListStacks there."
 WHOLE_SOURCE: Final = ""
@@ -127,6 +127,14 @@ def omit_invalid(source: StateSource, listing: StackListing) -> StackListing:
         )
     revisions = {region: found for region, found in listing.revisions.items() if region in regions}
     return replace(listing, refs=refs, revisions=revisions, invalid=text)
+
+
+def list_readable_stacks(source: StateSource, clients: Clients, *, only_roots: bool = False) -> StackListing:
+    """Like `list_source_stacks`, but an inaccessible source is a problem of the listing."""
+    try:
+        return list_source_stacks(source, clients, only_roots=only_roots)
+    except DriftwardenError as error:
+        return StackListing((), {WHOLE_SOURCE: str(error)})
 
 
 def _list_store(store: StackSource) -> StackListing:

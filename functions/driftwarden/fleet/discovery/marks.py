@@ -1,6 +1,6 @@
 """Updates the marks of an account and region from event history, and applies them to a stack.
 
-A mark records when a run last saw a write to a service (see `scan/cloudtrail/marks.py`). If SQS was marked at
+A mark records when a run last saw a write to a service (see `cloudtrail/marks.py`). If SQS was marked at
 10:00, a stack whose queues were last read at 09:00 must read them again.
 
 Each run updates two independent summaries in `RegionMarks`:
@@ -16,6 +16,10 @@ from collections.abc import Callable, Collection, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from driftwarden.cloudtrail.attribution.operations import TrailRecord, is_configuration_change
+from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.cloudtrail.event_sources import get_source_region, list_written_sources
+from driftwarden.cloudtrail.marks import RegionMarks, list_write_marks
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import (
     Window,
@@ -26,10 +30,6 @@ from driftwarden.core.formatting.timestamps import (
     subtract_windows,
 )
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
-from driftwarden.scan.cloudtrail.attribution.operations import TrailRecord, is_configuration_change
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
-from driftwarden.scan.cloudtrail.event_sources import get_source_region, list_written_sources
-from driftwarden.scan.cloudtrail.marks import RegionMarks, list_write_marks
 
 _MAX_PAUSES: Final = 5
 """Limits the windows of each service, because every scanner loads the marks of all regions."""

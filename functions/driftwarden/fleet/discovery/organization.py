@@ -9,7 +9,7 @@ from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.core.errors import ConfigurationError, RoleNotAssumed
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
 
 """Name of the reader role in the member account template."""
 ORGANIZATION_ROLE_NAME: Final = "driftwarden-organization-reader"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from driftwarden.compare.canonical.tags import normalize_tags
 from driftwarden.core.model import StackState
+from driftwarden.properties.canonical.tags import normalize_tags
 from driftwarden.resources.spec.tags import is_tag_property
 
 _PLACEHOLDER_MARKERS = ("***", "{{")

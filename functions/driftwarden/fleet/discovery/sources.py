@@ -189,6 +189,11 @@ def _matches(ref: StackRef, patterns: tuple[str, str]) -> bool:
     return any(fnmatchcase(stack, name) for stack in ref.lineage)
 
 
+def build_region_source(region: str) -> StateSource:
+    """Return the source of all CloudFormation stacks of the caller in a region, which can be a pattern."""
+    return StateSource(kind=SourceKind.CLOUDFORMATION, state_prefix="", include=(("*", region),))
+
+
 def build_fleet_sources(fleet: Mapping[str, Any], list_roles: RoleLister = lambda _: ()) -> list[StateSource]:
     """Return one state source per role and source of a fleet.
 

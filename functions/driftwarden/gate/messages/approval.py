@@ -27,7 +27,7 @@ from driftwarden.gate.messages.notification import NotificationLinks, build_stac
 from driftwarden.gate.messages.size import build_largest_fitting, fits_in_message
 from driftwarden.gate.scope import describe_scope
 from driftwarden.notifications.alert.message import Alert
-from driftwarden.reports.description import FindingView
+from driftwarden.wording.description import FindingView
 
 
 def build_approval_notification(

@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.severity.concerns import Mark
 from driftwarden.core.formatting.change_summary import summarize_change
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
+from driftwarden.core.stored_dataclasses import dump_dataclass
 from driftwarden.gate.documents import ResourceRevertResult, SentChange, shorten_id
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.items import PlanItem, PlannedRemoval
@@ -23,9 +23,9 @@ from driftwarden.remediation.model.plan import (
 )
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.text.edits import LEAVES, UNDOES, describe_effects, describe_item, format_heading
-from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_edits, describe_reason
-from driftwarden.reports.field_lines import format_lines
-from driftwarden.reports.stored_dataclasses import dump_dataclass
+from driftwarden.severity.concerns import Mark
+from driftwarden.wording.description import Entry, FindingView, ResourceName, describe_edits, describe_reason
+from driftwarden.wording.field_lines import format_lines
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600

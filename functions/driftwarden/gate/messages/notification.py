@@ -17,7 +17,7 @@ from driftwarden.gate.messages.console_links import build_execution_url
 from driftwarden.gate.messages.fields import MAX_NAME_LENGTH, MAX_TEXT_LENGTH, build_stack_fields
 from driftwarden.gate.messages.text import render_rejected_invocation_text, render_waiting_text
 from driftwarden.notifications.alert.message import Alert, format_subject
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.storage.location import ReportLocation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

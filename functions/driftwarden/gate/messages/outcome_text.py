@@ -24,7 +24,7 @@ from driftwarden.gate.messages.text import (
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.edits import UNDOES, describe_remaining, render_remaining
-from driftwarden.reports.description import ResourceName, to_sentence
+from driftwarden.wording.description import ResourceName, to_sentence
 
 _NESTED_ADVICE: Final = (
     "These nested stacks have drift or could not be compared. Request a revert with each input:"

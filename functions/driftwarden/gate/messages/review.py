@@ -10,14 +10,10 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.gate.documents import PlanDocument
 from driftwarden.gate.masked_values import MaskedValueHashes
 from driftwarden.gate.messages.console_links import build_state_machine_url
-from driftwarden.gate.messages.fields import (
-    MAX_NAME_LENGTH,
-    build_decision_inputs,
-    build_plan_entries,
-)
+from driftwarden.gate.messages.fields import MAX_NAME_LENGTH, build_decision_inputs, build_plan_entries
 from driftwarden.gate.messages.notification import NotificationLinks
 from driftwarden.gate.scope import describe_scope
-from driftwarden.reports.field_lines import NOT_SET
+from driftwarden.wording.field_lines import NOT_SET
 
 MAX_LIST_BYTES: Final = 100_000
 """A state's data is limited to 256 KiB, and later states add results and errors of up to 32 KiB each."""

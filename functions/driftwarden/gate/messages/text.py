@@ -10,8 +10,8 @@ from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.model import ABSENT
 from driftwarden.core.stacks import SourceKind, StackId
-from driftwarden.reports.description import ResourceName
-from driftwarden.reports.field_lines import NOT_SET, align_types, omit_repeated
+from driftwarden.wording.description import ResourceName
+from driftwarden.wording.field_lines import NOT_SET, align_types, omit_repeated
 
 
 def render_waiting_text(payload: dict[str, Any]) -> str:

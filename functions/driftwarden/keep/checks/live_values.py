@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from driftwarden.compare.rules.elements import get_element, iter_differing_elements
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
@@ -16,6 +15,7 @@ from driftwarden.keep.values.adoption import AdoptionChecker
 from driftwarden.keep.values.eligibility import KeepCandidate
 from driftwarden.keep.values.pairing import normalize
 from driftwarden.keep.values.planning import ValuePlanner
+from driftwarden.properties.rules.elements import get_element, iter_differing_elements
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.template.unknowns import fill_unknowns
 

@@ -10,8 +10,6 @@ from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.declared.template_validation import list_template_violations
-from driftwarden.compare.rules.elements import get_element, get_property
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
@@ -24,6 +22,8 @@ from driftwarden.keep.text.editing import TemplateOperation
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import KeepCandidate, build_replacement_refusal
 from driftwarden.keep.values.pairing import normalize
+from driftwarden.properties.rules.elements import get_element, get_property
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import get_schema
 

@@ -16,7 +16,6 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import is_json, try_parse_json
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
@@ -28,6 +27,7 @@ from driftwarden.keep.text.editing import TemplateOperation, TemplateText
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import build_secret_refusal
 from driftwarden.keep.values.pairing import normalize
+from driftwarden.properties.canonical.document import is_json, try_parse_json
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.entropy import is_opaque
 from driftwarden.secrets.text.references import MASK

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value
 from driftwarden.keep.template.sam_transform import SAM_TYPE_PREFIX
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.pairing import normalize, pair_elements, wrap_in_list
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.resources.spec.converters import tag_map
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.state.template.parser import Template

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any, Final
 
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.stacks import SourceKind
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.schema.types import SchemaPath

@@ -13,8 +13,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
@@ -22,6 +20,8 @@ from driftwarden.core.property_paths import get_value, iter_strings, overlaps, r
 from driftwarden.core.unknown_values import has_masked, has_unknown
 from driftwarden.keep.template.changes import ResourceChange
 from driftwarden.keep.values.live_code import has_live_code
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_element, replace_element
 from driftwarden.resources.registry import list_property_paths
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.expected import ExpectedStateBuilder

@@ -6,10 +6,10 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value
+from driftwarden.properties.rules.elements import get_property
+from driftwarden.properties.rules.properties import PropertyContext
 
 
 def to_declared_value(prop: PropertyContext, live: Any) -> Any:

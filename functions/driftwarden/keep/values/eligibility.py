@@ -10,7 +10,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from driftwarden.compare.rules.elements import get_property, has_unordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
@@ -20,6 +19,7 @@ from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.text.refusal import Refusal
+from driftwarden.properties.rules.elements import get_property, has_unordered_elements
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.policy_copies import has_unequal_copies

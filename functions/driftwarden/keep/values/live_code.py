@@ -15,7 +15,7 @@ from urllib3.exceptions import HTTPError
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import get_value
-from driftwarden.scan.read.code import download_package
+from driftwarden.read.code import download_package
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

@@ -9,18 +9,18 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.undeclared import UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import has_unordered_elements
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import list_unpaired
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.keep.values.declared_values import to_declared_value
 from driftwarden.keep.values.pairing import normalize, pair_elements, wrap_in_list
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import has_unordered_elements
+from driftwarden.properties.rules.properties import PropertyContext
 
 _ACCOUNT_PRINCIPAL: Final = re.compile(r"arn:[\w-]+:iam::(\d{12}):root")
 

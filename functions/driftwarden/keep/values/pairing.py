@@ -10,9 +10,9 @@ import operator
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.pairing import MIN_SIMILARITY, SAME_NAME, pair_versions, rate_shared_values
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.state.template.functions import to_text
 
 

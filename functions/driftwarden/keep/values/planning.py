@@ -9,11 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property, has_elements, replace_element
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
@@ -25,6 +21,10 @@ from driftwarden.keep.values.declared_values import (
 )
 from driftwarden.keep.values.merge import DeclarationMerger
 from driftwarden.keep.values.pairing import normalize
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property, has_elements, replace_element
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.registry import get_declaration
 
 

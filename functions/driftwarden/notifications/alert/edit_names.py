@@ -17,8 +17,8 @@ from driftwarden.notifications.alert.text import list_shown_blocks
 from driftwarden.notifications.alert.text_entries import format_resource_name
 from driftwarden.notifications.causes import EditName, Update
 from driftwarden.notifications.digest.lines import label_stacks
-from driftwarden.reports.description import describe_end, summarize_edit
 from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
+from driftwarden.wording.description import describe_end, summarize_edit
 
 _NAMES_PER_LINE: Final = 8
 

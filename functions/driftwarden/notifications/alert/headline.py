@@ -25,9 +25,9 @@ from driftwarden.notifications.alert.model import AlertFinding
 from driftwarden.notifications.alert.notes import format_extent, is_rule_file_invalid
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.causes import Cause, Update
-from driftwarden.reports.description import HAS_ENDED, PARTLY_UNDONE, describe_end
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.sentence import VALUE_PATH, format_name, format_property
+from driftwarden.wording.description import HAS_ENDED, PARTLY_UNDONE, describe_end
+from driftwarden.wording.sentence import VALUE_PATH, format_name, format_property
 
 _FAILURE_CAUSES: Final = {
     AwsUnavailable.__name__: "AWS was unavailable",

@@ -20,7 +20,7 @@ from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.update_builder import describe_transient
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.keys import build_report_key
+from driftwarden.storage.keys import build_report_key
 
 _CACHED_STACKS: Final = 8
 

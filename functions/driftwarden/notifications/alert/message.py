@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten_middle
-from driftwarden.reports.sentence import format_name
+from driftwarden.wording.sentence import format_name
 
 MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes. Both include the message attributes."""

@@ -13,11 +13,11 @@ from driftwarden.core.json_model import JsonModel, OptionalTime, Time
 from driftwarden.core.model import ABSENT, NotComparedCause
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind
+from driftwarden.core.stored_dataclasses import StoredSeverity, StoredStatus, StoredSuppression
 from driftwarden.core.summary import Summary
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.notifications.grouping import Grouping
 from driftwarden.reports.document import ScanSummary
-from driftwarden.reports.stored_dataclasses import StoredSeverity, StoredStatus, StoredSuppression
 
 MAX_NAME_LENGTH: Final = 255
 MAX_TEXT_LENGTH: Final = 600

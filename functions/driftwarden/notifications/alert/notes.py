@@ -13,8 +13,8 @@ from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
-from driftwarden.reports.display import format_levels
 from driftwarden.reports.document import Notice
+from driftwarden.wording.display import format_levels
 
 _INVENTORY_NOTES: Final = (
     "A stack's own custom resources and tools often make such changes. Check before you undo one.",

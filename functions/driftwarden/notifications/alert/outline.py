@@ -18,8 +18,8 @@ from driftwarden.notifications.alert.ordering import list_stacks, sort_by_cause
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
-from driftwarden.reports.description import find_edit
 from driftwarden.reports.document import ScanReport
+from driftwarden.wording.description import find_edit
 
 
 @dataclass(frozen=True, kw_only=True)

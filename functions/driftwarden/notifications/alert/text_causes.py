@@ -23,9 +23,9 @@ from driftwarden.notifications.alert.text_entries import (
     join_blocks,
     list_blocks,
 )
-from driftwarden.reports.description import describe_level
-from driftwarden.reports.display import format_levels
 from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
+from driftwarden.wording.description import describe_level
+from driftwarden.wording.display import format_levels
 
 _MAX_CAUSES: Final = 5
 """The text has this many causes, or all critical ones if there are more."""

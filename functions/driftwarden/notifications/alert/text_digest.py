@@ -11,14 +11,14 @@ from driftwarden.core.formatting.names import format_count, truncate_list
 from driftwarden.core.formatting.timestamps import format_period, format_time
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
-from driftwarden.reports.description import (
+from driftwarden.wording.description import (
     ResourceName,
     describe_author,
     describe_end,
     describe_level,
     summarize_edit,
 )
-from driftwarden.reports.sentence import format_property
+from driftwarden.wording.sentence import format_property
 
 
 class Section(NamedTuple):

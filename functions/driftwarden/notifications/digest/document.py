@@ -22,9 +22,9 @@ from driftwarden.notifications.alert.model import AlertChange, AlertDigestLine, 
 from driftwarden.notifications.alert.render import render_alert
 from driftwarden.notifications.digest.lines import Line
 from driftwarden.notifications.digest.problems import ProblemGroup
-from driftwarden.reports.description import ResourceName, describe_end
-from driftwarden.reports.sentence import format_name, format_property
-from driftwarden.reports.storage.location import ReportLocation
+from driftwarden.storage.location import ReportLocation
+from driftwarden.wording.description import ResourceName, describe_end
+from driftwarden.wording.sentence import format_name, format_property
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
 """The numbers of lines in each section to try until the message fits."""

@@ -14,9 +14,9 @@ from pydantic import AfterValidator, Field
 from driftwarden.core.errors import PublishError
 from driftwarden.core.json_model import LenientModel, OptionalTime
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
-from driftwarden.reports.storage.conditional import put_if_unchanged
-from driftwarden.reports.storage.keys import DIGEST_STATE_KEY
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.conditional import put_if_unchanged
+from driftwarden.storage.keys import DIGEST_STATE_KEY
+from driftwarden.storage.s3 import ReportBucket
 
 MAX_DIGEST_INTERVAL: Final = timedelta(hours=30)
 """A day, with a margin for the flexible window, retries and the end of daylight saving time."""

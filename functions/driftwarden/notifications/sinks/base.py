@@ -18,9 +18,9 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.updates import FindingUpdate, iter_pending_updates
-from driftwarden.reports.display import format_location
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
+from driftwarden.wording.display import format_location
 
 MAX_UPDATES_PER_SCAN: Final = 1_000
 """Limit per sink. The most severe findings go first, and the next scan sends the rest."""

@@ -18,13 +18,13 @@ from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.json_model import JsonModel, Time
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind
+from driftwarden.core.stored_dataclasses import StoredActor
 from driftwarden.findings.model.finding import SCAN_FAILURE_ID
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.sinks.base import Sink
 from driftwarden.notifications.sinks.updates import FindingUpdate, UpdateKind
-from driftwarden.reports.display import format_difference
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.stored_dataclasses import StoredActor
+from driftwarden.wording.display import format_difference
 
 SOURCE: Final = "driftwarden"
 DETAIL_TYPES: Final[Mapping[UpdateKind, str]] = {

@@ -18,7 +18,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, format_aws_error, g
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.errors import ConfigurationError, NoSubscriber, PublishError
 from driftwarden.notifications.alert.message import Alert
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
 
 _NUMERIC_ATTRIBUTES: Final = frozenset({"exitStatus"})
 _ARN_FIELDS: Final = 6

@@ -14,6 +14,7 @@ from driftwarden.core.errors import DriftwardenError, UpdateFailed
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ResourceState
+from driftwarden.read.children import ChildReadContext
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.child_removal import send_removal
@@ -21,7 +22,6 @@ from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.children import Child, Removal
 from driftwarden.resources.spec.iam_actions import get_iam_action
-from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.result import ResourceScanResult
 

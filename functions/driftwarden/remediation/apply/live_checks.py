@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_element, replace_element
 from driftwarden.core.answer import YES, Answer
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.properties.rules.elements import get_element, replace_element
 from driftwarden.remediation.model.items import PlanItem
-from driftwarden.reports.description import describe_suppression
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.output.findings import strip_fingerprints
+from driftwarden.wording.description import describe_suppression
 
 
 def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:

@@ -10,8 +10,8 @@ from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import TypeVar
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.items import ItemKey
 from driftwarden.resources.registry import find_recreation
 

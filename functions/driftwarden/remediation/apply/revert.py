@@ -23,6 +23,7 @@ from driftwarden.core.model import Properties, ResourceState, StackState
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.core.stacks import StackRef
 from driftwarden.core.unconfirmed import UnconfirmedRevert
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.apply.child_removal import RemovalClientFactory
 from driftwarden.remediation.apply.order import (
     add_revert_dependencies,
@@ -36,7 +37,6 @@ from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.sender import RevertTimeouts
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.unsettled import clear_unsettled, find_settled
 from driftwarden.scan.scanner_factory import create_resource_scanner
 from driftwarden.scan.settings import ScanSettings

@@ -11,14 +11,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_element
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
 from driftwarden.scan.resource.expected import ExpectedState

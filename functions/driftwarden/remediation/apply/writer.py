@@ -14,6 +14,7 @@ from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import ReadError, UpdateFailed, UpdateInProgress, UpdateNotSupported
 from driftwarden.core.model import DeletedResource, LiveResource, Properties, PropertyPath, ResourceState
+from driftwarden.read.api import create_read_context, run_read
 from driftwarden.remediation.apply.notes import add_withheld
 from driftwarden.remediation.apply.verification import WriteCheck, WriteVerifier
 from driftwarden.remediation.model.items import ItemKey
@@ -28,7 +29,6 @@ from driftwarden.remediation.write.sender import LiveSender, RevertTimeouts
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.spec.responses import ResourceDeletedError
-from driftwarden.scan.read.api import create_read_context, run_read
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline

@@ -9,15 +9,15 @@ from typing import Any
 import orjson
 
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.redacted import Redacted, RedactedPath
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.spec.siblings import MatchByField, list_or_empty
 from driftwarden.secrets.output.findings import mask_value, strip_fingerprints
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline

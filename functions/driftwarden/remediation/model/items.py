@@ -7,7 +7,6 @@ from typing import Any, NamedTuple, Self
 
 from pydantic import Field, PrivateAttr
 
-from driftwarden.compare.severity.concerns import ConcernKind, Mark
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path, parse_printed_path
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -16,10 +15,11 @@ from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.redacted import PrintedPath, Redacted, RedactedPath
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stored_dataclasses import StoredWording
 from driftwarden.core.versioned import ExtensibleModel
-from driftwarden.reports.field_lines import describe_undo, needs_fields
-from driftwarden.reports.stored_dataclasses import StoredWording
 from driftwarden.resources.spec.warnings import UpdateWarning
+from driftwarden.severity.concerns import ConcernKind, Mark
+from driftwarden.wording.field_lines import describe_undo, needs_fields
 
 _NULL: Any = None
 """The default of an omitted value. `model_fields_set` tells it from an explicit null."""

@@ -8,9 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from driftwarden.compare.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, ConcernKind, Mark
-from driftwarden.compare.severity.policies import extract_statements
-from driftwarden.compare.severity.revert_concerns import iter_concerns
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT
@@ -27,6 +24,9 @@ from driftwarden.resources.registry import find_recreation
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import SnapshotComparer
+from driftwarden.severity.concerns import UNKNOWN_EFFECT, UNREAD_GROUP, Concern, ConcernKind, Mark
+from driftwarden.severity.policies import extract_statements
+from driftwarden.severity.revert_concerns import iter_concerns
 
 _LOSES_DATA: Final = Concern("the revert loses data", kind=ConcernKind.DATA_LOSS)
 _RESTORES_MASKED_VALUE: Final = Concern(

@@ -11,6 +11,7 @@ from functools import partial
 
 from driftwarden.core.model import ABSENT
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.read.children import ChildReadContext
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.write.dry_run import DryRunner
 from driftwarden.remediation.write.sender import DryRunSender
@@ -18,7 +19,6 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.children import Removal
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.resources.writability import find_missing_removal
-from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.additions import Addition
 
 

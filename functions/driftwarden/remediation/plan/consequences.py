@@ -10,14 +10,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.severity.concerns import SUSPECTED, Concern, ConcernKind
-from driftwarden.compare.severity.risks import classify_update
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.remediation.plan.checks import ResourceChecks
 from driftwarden.remediation.safeguards.declared_warnings import (
     list_effects,
@@ -29,6 +27,8 @@ from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.warnings import UpdateWarning
+from driftwarden.severity.concerns import SUSPECTED, Concern, ConcernKind
+from driftwarden.severity.risks import classify_update
 
 
 class Reason(NamedTuple):

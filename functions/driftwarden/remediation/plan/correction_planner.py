@@ -10,17 +10,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property, has_elements
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.keyed_lists import get_element_name, index_entries
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property, has_elements
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.remediation.model.items import RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.plan.corrections import ValueRemoval, ValueReplacement, apply_corrections

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.properties.rules.elements import replace_element
 from driftwarden.remediation.write.desired import DesiredProperties
 
 

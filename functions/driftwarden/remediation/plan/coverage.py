@@ -10,14 +10,13 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import filterfalse
 from typing import Final
 
-from driftwarden.compare.rules.elements import replace_element
-from driftwarden.compare.severity.revert_concerns import is_plain_weakening
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.rules.elements import replace_element
 from driftwarden.remediation.model.items import ItemKey, RefusalStep
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind, ScopeWarning, sort_by_severity
 from driftwarden.remediation.plan.checks import ResourceChecks
@@ -34,8 +33,9 @@ from driftwarden.remediation.plan.selection import PlanIndex
 from driftwarden.remediation.plan.step import build_refusal
 from driftwarden.remediation.safeguards.replacements import list_alternatives, list_suppliers
 from driftwarden.remediation.write.dry_run import Blocker
-from driftwarden.reports.display import format_location
 from driftwarden.scan.stack import StackScanDetails
+from driftwarden.severity.revert_concerns import is_plain_weakening
+from driftwarden.wording.display import format_location
 
 _MAX_LISTED: Final = 10
 _MAX_NAME_LENGTH: Final = 255

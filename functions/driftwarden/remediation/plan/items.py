@@ -19,9 +19,6 @@ from typing import Any, NamedTuple, TypeVar
 
 from driftwarden.compare.changed_fields import OMITTED_KINDS, add_fields, find_unequal_fields
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.severity.classify import StackClassifier
-from driftwarden.compare.severity.concerns import Mark
 from driftwarden.core.changed_fields import FieldPosition
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
@@ -30,6 +27,7 @@ from driftwarden.core.formatting.truncate import fits_in_excerpt, format_json
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.hashes import compute_redacted_hash, compute_values_hash
 from driftwarden.remediation.model.items import (
     DependentChange,
@@ -44,8 +42,6 @@ from driftwarden.remediation.plan.consequences import Consequences, Reason, asse
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL, is_from_snapshot
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.item_write import ItemWrite
-from driftwarden.reports.description import describe_reason
-from driftwarden.reports.sentence import build_summary
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.scan.resource.rating import DifferenceRater
@@ -54,6 +50,10 @@ from driftwarden.scan.resource.undeclared_targets import has_replacement
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.output.physical_ids import mask_physical_id
 from driftwarden.secrets.text.references import MASK
+from driftwarden.severity.classify import StackClassifier
+from driftwarden.severity.concerns import Mark
+from driftwarden.wording.description import describe_reason
+from driftwarden.wording.sentence import build_summary
 
 _Item = TypeVar("_Item", bound=PlanItem)
 

@@ -21,8 +21,6 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final, TypeAlias
 
-from driftwarden.compare.severity.concerns import ConcernKind
-from driftwarden.compare.severity.revert_concerns import may_be_containment
 from driftwarden.core.errors import PublishError
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding, SuppressionKind
@@ -42,6 +40,8 @@ from driftwarden.remediation.safeguards.rules import RESTORES_GRANT
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.scan.stack import StackScanDetails
+from driftwarden.severity.concerns import ConcernKind
+from driftwarden.severity.revert_concerns import may_be_containment
 
 Planner: TypeAlias = Callable[[StackScanDetails], PlanContent]
 HistoryLoader: TypeAlias = Callable[[], FindingHistory]

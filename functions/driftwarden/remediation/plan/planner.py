@@ -43,7 +43,6 @@ from driftwarden.remediation.safeguards.taken_values import find_taken_refusal
 from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.dry_run import AccessCheck, Blocker, DryRunner
 from driftwarden.remediation.write.scope import is_removal, is_requested
-from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -51,6 +50,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.wording.next_steps import format_deletion_advice
 
 log = logging.getLogger(__name__)
 

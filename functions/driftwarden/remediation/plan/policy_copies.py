@@ -14,13 +14,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT
 from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.unknown_values import contains_unknown, has_masked
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.scan.resource.result import ResourceScanResult
 
 _NEEDS_OTHER_DOCUMENT: Final = (

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.core.model import Outcome
+from driftwarden.read.api import create_read_context
 from driftwarden.resources.registry import can_recreate
-from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.resolve.baseline import resolve_baseline

@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from driftwarden.compare.owners.controllers import apply_controllers
-from driftwarden.compare.rules.elements import EntryIndex
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.changed_fields import undo_fields
 from driftwarden.core.difference import Difference
@@ -21,6 +20,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, Properties, PropertyPath
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
+from driftwarden.properties.rules.elements import EntryIndex
 from driftwarden.remediation.model.hashes import compute_drift_hashes, compute_live_hash
 from driftwarden.remediation.model.items import PlannedChange, RefusalStep
 from driftwarden.remediation.model.plan import (

@@ -15,8 +15,8 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
+from driftwarden.read.api import read_resource
 from driftwarden.scan.evaluate.mentions import StackNames
-from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import SnapshotComparer
 

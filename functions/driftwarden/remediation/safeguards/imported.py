@@ -15,15 +15,15 @@ from dataclasses import replace
 from typing import Any, Final, TypeAlias, TypeGuard
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import StateError, log_internal_error
 from driftwarden.core.model import ABSENT, LiveResource, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.properties.rules.elements import get_element
+from driftwarden.read.api import read_resource
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.scan.read.api import read_resource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 log = logging.getLogger(__name__)

@@ -16,13 +16,14 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.compare.differ.sibling_values import list_owning_siblings, list_shared_lists
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
-from driftwarden.compare.rules.elements import get_element, get_property, replace_element
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, ForeignResource, PropertyPath, ResourceState
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.properties.rules.elements import get_element, get_property, replace_element
+from driftwarden.properties.rules.properties import PropertyContext
+from driftwarden.read.children import ChildReadContext
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.patterns import (
@@ -35,7 +36,6 @@ from driftwarden.resources.registry import can_recreate, get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.warnings import list_cases, select_case
-from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 

@@ -11,8 +11,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.severity.policies import extract_statements, is_allow
 from driftwarden.core.model import ABSENT
+from driftwarden.severity.policies import extract_statements, is_allow
 
 _DENIAL: Final = re.compile(
     r"""\b(?:RuleAction=deny$ | Action\.(?:Block|Captcha|Challenge)\b | ManagedRuleGroupStatement\.Name=

@@ -12,10 +12,10 @@ from typing import Any
 
 from driftwarden.compare.coverage import find_gaps
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_element_scaled
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts

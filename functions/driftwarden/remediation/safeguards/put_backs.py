@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import TypeAlias
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.model.plan import RefusedResource
 from driftwarden.remediation.model.status import RevertStatus

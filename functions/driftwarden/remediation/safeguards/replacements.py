@@ -19,18 +19,18 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.differ.sibling_values import list_owning_siblings
 from driftwarden.compare.owners.children import ChildMatcher
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.severity.policies import extract_statements
-from driftwarden.compare.severity.policy_scope import find_uncovered
-from driftwarden.compare.severity.security_groups import is_widened_rule
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.resources.registry import find_parent_type, get_declaration, locate_in_parent
 from driftwarden.resources.spec.siblings import list_or_empty, refers_to
 from driftwarden.resources.spec.tags import is_tag_property
+from driftwarden.severity.policies import extract_statements
+from driftwarden.severity.policy_scope import find_uncovered
+from driftwarden.severity.security_groups import is_widened_rule
 
 _AWS_ALLOW_POLICY: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Quarantine))")
 """An AWS managed policy whose name does not suggest a denial."""

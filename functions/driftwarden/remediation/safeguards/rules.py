@@ -13,8 +13,6 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.compare.declared.lossy_text import may_be_damaged
-from driftwarden.compare.rules.elements import unwrap_pair
-from driftwarden.compare.severity.policies import extract_statements, is_allow
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
@@ -22,6 +20,7 @@ from driftwarden.core.model import ABSENT, ResourceState, SecretText
 from driftwarden.core.property_paths import map_leaves, overlaps
 from driftwarden.core.selector import SELECT_ALL, ResourceSelector
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.properties.rules.elements import unwrap_pair
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses
 from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.live_values import LiveValueChecker
@@ -35,6 +34,7 @@ from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
+from driftwarden.severity.policies import extract_statements, is_allow
 
 _LEFT_TO_TOOL_ROLE: Final = Safeguard(
     "toolRole",

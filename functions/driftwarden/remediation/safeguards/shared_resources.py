@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.duplicate_declarations import declares_value, find_duplicate_declarations
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker

@@ -11,7 +11,6 @@ from typing import Final
 
 from driftwarden.compare.compounds import combine_members
 from driftwarden.compare.declared.stack_tags import add_stack_tags
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.changed_fields import undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind, SuppressionKind
@@ -19,6 +18,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.truncate import format_excerpt
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.remediation.write.dependents import add_dependents, list_known_changes
 from driftwarden.remediation.write.item_write import ItemWrite
 from driftwarden.scan.resource.result import ResourceScanResult

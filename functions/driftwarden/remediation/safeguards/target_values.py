@@ -14,10 +14,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from driftwarden.compare.rules.elements import get_element, get_property, has_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.property_paths import get_value
+from driftwarden.properties.rules.elements import get_element, get_property, has_elements
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeAlias, TypeVar
 
-from driftwarden.compare.severity.concerns import Mark
 from driftwarden.core.advice import SOURCE_ADVICE
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import StyledLine
@@ -35,9 +34,10 @@ from driftwarden.remediation.text.names import (
     format_resource,
     format_stack,
 )
-from driftwarden.reports.description import Entry, FindingView, ResourceName, describe_edits
-from driftwarden.reports.next_steps import format_deletion_advice
 from driftwarden.reports.text import format_finding_values, format_values
+from driftwarden.severity.concerns import Mark
+from driftwarden.wording.description import Entry, FindingView, ResourceName, describe_edits
+from driftwarden.wording.next_steps import format_deletion_advice
 
 _GLYPHS: Final = {RefusalKind.UPDATE_NOT_SUPPORTED: "⊘", RefusalKind.LEFT_ALONE: "="}
 _MARKED_ACTIONS: Final = {Mark.REOPENS_ACCESS: "REOPEN ACCESS", Mark.RESTARTS: "RESTART what was stopped"}

@@ -24,8 +24,8 @@ from driftwarden.remediation.text.names import (
     format_resource,
     format_stack,
 )
-from driftwarden.reports.display import summarize_gaps
 from driftwarden.reports.text import format_finding_values
+from driftwarden.wording.display import summarize_gaps
 
 _STATUS_LABELS: Final = {
     RevertStatus.REVERTED: "reverted",

@@ -11,18 +11,18 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.compare.owners.preserve import preserve_foreign_values
 from driftwarden.compare.owners.shared_property import list_shared_properties
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.advice import DEPLOY_CHANGE, RESTORE_BY_HAND
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, SecretText
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import replace_element
 from driftwarden.remediation.write.element_matching import replace_masks_with_unknown
 from driftwarden.remediation.write.scope import limit_to_paths
 from driftwarden.remediation.write.value_merge import MergeNotes, ValueMerger

@@ -11,6 +11,7 @@ from typing import NamedTuple, TypeAlias
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.errors import ReadError, UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.read.prefetch_cache import PrefetchCache
 from driftwarden.remediation.model.items import RefusalStep, RemovalMethod
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.dependents import add_dependents
@@ -20,7 +21,6 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.warnings import UpdateWarning
-from driftwarden.scan.read.prefetch_cache import PrefetchCache
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.output.request_values import redact_request_values
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline

@@ -12,11 +12,11 @@ from itertools import islice
 from typing import Any
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex, find_unmatched
 from driftwarden.core.property_paths import iter_nodes, map_leaves
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.secrets.text.references import MASK
 

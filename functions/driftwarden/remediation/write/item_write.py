@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Self
 
-from driftwarden.compare.rules.elements import EntryIndex, get_element, replace_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState, SecretText
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.elements import EntryIndex, get_element, replace_element
 from driftwarden.remediation.write.dependents import CompleteUpdate, Dependent, list_known_changes
 from driftwarden.remediation.write.desired import DesiredProperties
 

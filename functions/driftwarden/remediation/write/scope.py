@@ -11,10 +11,15 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import (
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind, counts_as_drift
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.core.property_paths import get_value, is_within, overlaps
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import (
     EntryIndex,
     get_element,
     get_property,
@@ -24,12 +29,7 @@ from driftwarden.compare.rules.elements import (
     remove_elements,
     replace_element,
 )
-from driftwarden.compare.rules.type_rules import get_type_rules
-from driftwarden.core.difference import Difference
-from driftwarden.core.findings import Finding, Kind, counts_as_drift
-from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
-from driftwarden.core.property_paths import get_value, is_within, overlaps
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.resolve.baseline import unwrap_secrets

@@ -18,8 +18,8 @@ from driftwarden.aws.denials import WriteAdvisor, advise_on_denied_write, find_d
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code, get_error_message
 from driftwarden.core.errors import StateError, UpdateFailed
 from driftwarden.core.model import ABSENT
+from driftwarden.read.context import ReadContext
 from driftwarden.resources.scalars import convert_scalars
-from driftwarden.scan.read.context import ReadContext
 
 _RETRYABLE_CODES: Final = frozenset(
     {

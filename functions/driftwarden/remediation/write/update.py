@@ -11,11 +11,13 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.properties.rules.type_rules import get_type_rules
+from driftwarden.read.context import ReadContext
+from driftwarden.read.engine import refresh_main_response
 from driftwarden.remediation.write.cloud_control.patch import build_patch
 from driftwarden.remediation.write.desired import format_placeholder_refusal
 from driftwarden.remediation.write.sender import DryRunSender, LiveSender, WriteOperation
@@ -26,8 +28,6 @@ from driftwarden.resources.spec.tags import is_aws_managed_tag
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import UpdateWarning
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, Write
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.engine import refresh_main_response
 from driftwarden.scan.resource.update_values import UpdateValues
 from driftwarden.secrets.by_path.placeholders import find_new_placeholder, find_request_placeholder
 

@@ -13,14 +13,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.canonical.tags import TAG_FIELD_NAMES
 from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.objects import selects_other_variant
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.canonical.tags import TAG_FIELD_NAMES
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.remediation.write.element_matching import LiveElementFinder, replace_masks_with_unknown
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.siblings import list_or_empty

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
 
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
+from driftwarden.properties.canonical.policy import is_policy
 from driftwarden.remediation.write import list_updates
 from driftwarden.remediation.write.declarations import get_removed_paths, get_written_properties
 from driftwarden.remediation.write.operations import (

@@ -11,12 +11,12 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.formatting.truncate import shorten
-from driftwarden.reports.description import Entry, FindingView
-from driftwarden.reports.display import format_description, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.resources.spec.partition import get_partition
 from driftwarden.version import __version__
+from driftwarden.wording.description import Entry, FindingView
+from driftwarden.wording.display import format_description, format_title, sort_findings
 
 MAX_BATCH_SIZE: Final = 100
 """Maximum number of findings in a BatchImportFindings request."""

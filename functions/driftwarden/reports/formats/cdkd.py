@@ -27,9 +27,9 @@ from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind
-from driftwarden.reports.display import get_identifiers, get_sides, list_warnings, sort_suppressed
-from driftwarden.reports.stored_dataclasses import dump_dataclass
+from driftwarden.core.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
+from driftwarden.wording.display import get_identifiers, get_sides, list_warnings, sort_suppressed
 
 _REQUIRED_GROUPS: Final = ("drifted", "deleted", "clean", "notSupported", "skipped", "notCompared")
 _OPTIONAL_GROUPS: Final = (

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.sanitize import escape_controls
-from driftwarden.reports.display import SIDES
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.formats.jsonl import build_entries
+from driftwarden.wording.display import SIDES
 
 COLUMNS: Final = (
     "severity",

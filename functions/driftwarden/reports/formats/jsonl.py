@@ -9,10 +9,10 @@ from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import Outcome
-from driftwarden.reports.display import sort_findings
+from driftwarden.core.stored_dataclasses import dump_dataclass
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.sentence import summarize_finding
-from driftwarden.reports.stored_dataclasses import dump_dataclass
+from driftwarden.wording.display import sort_findings
+from driftwarden.wording.sentence import summarize_finding
 
 
 def render(scans: Sequence[ScanReport]) -> bytes:

@@ -15,8 +15,10 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Outcome
-from driftwarden.reports.description import FindingView, describe_edits
-from driftwarden.reports.display import (
+from driftwarden.reports.document import ScanReport
+from driftwarden.reports.text import format_entry
+from driftwarden.wording.description import FindingView, describe_edits
+from driftwarden.wording.display import (
     IDENTIFIER_LABELS,
     format_gap,
     format_suppressed,
@@ -26,8 +28,6 @@ from driftwarden.reports.display import (
     sort_findings,
     sort_suppressed,
 )
-from driftwarden.reports.document import ScanReport
-from driftwarden.reports.text import format_entry
 
 _SKIP_MESSAGES: Final = {
     Outcome.NOT_SUPPORTED: "unsupported resource type",

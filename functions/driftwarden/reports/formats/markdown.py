@@ -11,8 +11,9 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Outcome
-from driftwarden.reports.description import Entry, FindingView, describe_edits, list_changes
-from driftwarden.reports.display import (
+from driftwarden.reports.document import ScanReport
+from driftwarden.wording.description import Entry, FindingView, describe_edits, list_changes
+from driftwarden.wording.display import (
     format_suppressed,
     list_unsupported,
     list_warnings,
@@ -20,7 +21,6 @@ from driftwarden.reports.display import (
     sort_suppressed,
     summarize_gaps,
 )
-from driftwarden.reports.document import ScanReport
 
 _MAX_TABLE_LENGTH: Final = 50_000
 _MAX_NOTES_LENGTH: Final = 10_000

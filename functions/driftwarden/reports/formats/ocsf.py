@@ -12,9 +12,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.display import format_difference, format_title, sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.version import __version__
+from driftwarden.wording.display import format_difference, format_title, sort_findings
 
 VERSION: Final = "1.5.0"
 

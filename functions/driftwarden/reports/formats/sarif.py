@@ -11,7 +11,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.severity import Severity, SeverityLevel
-from driftwarden.reports.display import (
+from driftwarden.reports.document import ScanReport
+from driftwarden.version import __version__
+from driftwarden.wording.display import (
     format_description,
     format_gap,
     format_suppressed,
@@ -21,8 +23,6 @@ from driftwarden.reports.display import (
     sort_gaps,
     sort_suppressed,
 )
-from driftwarden.reports.document import ScanReport
-from driftwarden.version import __version__
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MAX_RESULTS: Final = 25_000

@@ -1,7 +1,7 @@
 """Declares the response fields that a person can edit, but that no template property describes.
 
 An example is the `SuspendedProcesses` of an Auto Scaling group. No template says what to expect, so a scanner
-compares such a watched field with its snapshot. The rules in `compare/severity/rules/` rate a change by the
+compares such a watched field with its snapshot. The rules in `severity/rules/` rate a change by the
 field's name. It is never reverted.
 """
 

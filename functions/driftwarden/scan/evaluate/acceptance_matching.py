@@ -13,20 +13,8 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.child_definitions import matches_definition
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import (
-    get_element,
-    get_property,
-    is_list_element,
-    replace_element,
-    unwrap_pair,
-)
-from driftwarden.compare.rules.path_index import PathIndex
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression, SuppressionKind
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -35,6 +23,18 @@ from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import iter_nodes, overlaps
 from driftwarden.core.redacted import get_parent_path
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import (
+    get_element,
+    get_property,
+    is_list_element,
+    replace_element,
+    unwrap_pair,
+)
+from driftwarden.properties.rules.path_index import PathIndex
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.scan.resource.additions import get_definition
 from driftwarden.scan.resource.policy_copies import NO_TARGET
 from driftwarden.scan.resource.result import ResourceScanResult

@@ -12,12 +12,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.compare.rules.elements import unwrap_pair
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_segment
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.rules.elements import unwrap_pair
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK
 

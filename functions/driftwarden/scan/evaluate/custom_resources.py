@@ -14,8 +14,8 @@ from typing import Final
 
 from driftwarden.compare.differ.sibling_values import list_owning_siblings, list_shared_lists
 from driftwarden.compare.owners.sdk_values import updates_resource
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.skipped import has_unknown_effects
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.evaluate.mentions import StackNames, list_names

@@ -15,8 +15,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
@@ -24,6 +22,8 @@ from driftwarden.core.model import StackState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.redacted import RedactedPath
 from driftwarden.findings.model.value_hashes import identify_value
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.resources.schema.types import Shape
 from driftwarden.scan.evaluate.evaluation import add_findings, number_path
 from driftwarden.scan.resource.result import ResourceScanResult

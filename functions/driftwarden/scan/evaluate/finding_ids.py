@@ -23,9 +23,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.display import format_location
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK
+from driftwarden.wording.display import format_location
 
 
 def assign_ids(stack: StackId, findings: Sequence[Finding]) -> Iterator[Finding]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_property, replace_element
 from driftwarden.core.changed_fields import undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, UpdateFailed
@@ -17,6 +16,7 @@ from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.properties.rules.elements import get_property, replace_element
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.types import ResourceType

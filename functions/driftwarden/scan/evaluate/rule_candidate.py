@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_property, has_ordered_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_path
@@ -14,6 +13,7 @@ from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
 from driftwarden.core.severity import Severity
+from driftwarden.properties.rules.elements import get_property, has_ordered_elements
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.output.findings import strip_fingerprints

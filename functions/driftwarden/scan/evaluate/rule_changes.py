@@ -32,11 +32,11 @@ from driftwarden.findings.notices.rules import (
 )
 from driftwarden.findings.storage.store import StoredFacts, locate_facts
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.keys import build_rule_facts_key
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.evaluate.rule_checks import rate_rule
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.control import ControlStore
+from driftwarden.storage.keys import build_rule_facts_key
+from driftwarden.storage.s3 import ReportBucket
 
 _MAX_TEXT_LENGTH: Final = 1_200
 

@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from functools import cache
 
-from driftwarden.compare.rules.elements import get_property, has_pairs, has_unordered_elements
-from driftwarden.compare.severity.values import LABELS
 from driftwarden.core.formatting.names import find_similar
 from driftwarden.core.formatting.paths import format_path, matches_segment
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule
 from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
+from driftwarden.properties.rules.elements import get_property, has_pairs, has_unordered_elements
 from driftwarden.resources.registry import find_parent_type, get_declaration, list_watched_names
 from driftwarden.resources.schema.store import get_schema
+from driftwarden.severity.values import LABELS
 
 _PAIR_FIELDS = ("Value", "value", "TagValue", "PropagateAtLaunch")
 _ADDED_CHILD_RULE = "ADD-CHILD"
@@ -98,7 +98,7 @@ def list_rule_ids() -> frozenset[str]:
 
 def _list_severities() -> list[Severity]:
     # Imported lazily because there are many rules and most scans find no drift.
-    from driftwarden.compare.severity.catalog import list_severities
+    from driftwarden.severity.catalog import list_severities
 
     return list_severities()
 

@@ -11,16 +11,16 @@ from dataclasses import dataclass, replace
 from functools import reduce
 from typing import Any
 
-from driftwarden.compare.canonical.policy import is_policy, normalize_policy
 from driftwarden.compare.differ.list_order import ignores_order
 from driftwarden.compare.owners.child_definitions import ORDERED_FIELD
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.pairing import match_in_any_order
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.rules.value_patterns import iter_matches, matches_scalar
+from driftwarden.properties.canonical.policy import is_policy, normalize_policy
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 
 
 def meets_conditions(rule: FileRule, finding: Finding, live: Any, inner_path: PropertyPath = ()) -> bool:

@@ -15,8 +15,8 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.description import describe_suppression
-from driftwarden.reports.display import format_location
+from driftwarden.wording.description import describe_suppression
+from driftwarden.wording.display import format_location
 
 
 class SkippedId(NamedTuple):

@@ -15,8 +15,8 @@ from driftwarden.core.errors import ReadError
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.read.children import ChildReadContext
 from driftwarden.resources.spec.children import Child, ChildCollection
-from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 

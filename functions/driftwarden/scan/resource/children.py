@@ -32,7 +32,6 @@ from driftwarden.compare.owners.foreign_values import (
     iter_declarations,
 )
 from driftwarden.compare.owners.uncertain_children import find_uncertain_children
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import Answer, combine_any
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError, log_internal_error
@@ -41,10 +40,11 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ForeignResource, NotComparedCause, Outcome, PropertyPath, ResourceState
 from driftwarden.core.severity import Severity
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.children import ChildReadContext
 from driftwarden.resources.spec.children import Child, ChildCollection, ParentType
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
 from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
-from driftwarden.scan.read.children import ChildReadContext
 from driftwarden.scan.resource.additions import Addition, ScannedChildren, get_definition
 from driftwarden.scan.resource.result import ResourceScanResult
 
@@ -346,7 +346,7 @@ class _CollectionScan:
 
     def _classify(self, child: Child, declared: Sequence[Child] = ()) -> Severity:
         # Imported lazily because most scans find no addition.
-        from driftwarden.compare.severity.additions import classify_addition
+        from driftwarden.severity.additions import classify_addition
 
         severity = classify_addition(self._collection, child, declared)
         return self._severities.setdefault(severity, severity)

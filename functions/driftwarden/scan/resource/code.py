@@ -25,7 +25,6 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
-from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -34,9 +33,10 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.stacks import StateOrigin
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.code import MAX_INLINE_BYTES, download_package, match_inline_code
-from driftwarden.scan.read.definitions import is_missing_object
+from driftwarden.properties.rules.explain import PathDecision, Verdict
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.code import MAX_INLINE_BYTES, download_package, match_inline_code
+from driftwarden.read.definitions import is_missing_object
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
 from driftwarden.secrets.output.declaration_hashes import hash_declaration

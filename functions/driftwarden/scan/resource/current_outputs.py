@@ -16,9 +16,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.compare.split import find_differences
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, CurrentOutputs, Properties, PropertyPath, ResourceState
@@ -30,6 +28,8 @@ from driftwarden.core.property_paths import (
     overlaps,
     replace_value,
 )
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 

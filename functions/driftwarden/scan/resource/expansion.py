@@ -15,12 +15,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState, UnknownValue
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_unknown, is_hidden
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
 from driftwarden.resources.spec.siblings import SiblingLookup

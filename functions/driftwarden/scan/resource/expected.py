@@ -23,9 +23,6 @@ from driftwarden.compare.declared.template_alignment import align_template, loca
 from driftwarden.compare.declared.uncaptured_fields import drop_uncaptured_fields
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.attachments import find_captured_attachments
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_property, index_elements
-from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.three_way import find_contradictions
 from driftwarden.compare.unsafe import add_unsafe_values
@@ -40,6 +37,9 @@ from driftwarden.core.property_paths import (
     overlaps,
     replace_value,
 )
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property, index_elements
+from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline

@@ -14,13 +14,13 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.owners.foreign_values import check_policy
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
-from driftwarden.scan.read.access import ReadAccess
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.access import ReadAccess
 
 _TYPE: Final = "AWS::IAM::ManagedPolicy"
 _DOCUMENT: Final = "PolicyDocument"
@@ -70,7 +70,7 @@ def _check_document(item: Difference, access: ReadAccess, context: ComparisonCon
         return item
 
     # Imported lazily because most scans find no drift.
-    from driftwarden.compare.severity.classify import classify_change
+    from driftwarden.severity.classify import classify_change
 
     edit = Difference(
         path=(_DOCUMENT,), expected=try_parse_json(owner.properties.get(_DOCUMENT)), live=document

@@ -7,17 +7,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import TypeAlias, TypeVar
 
-from driftwarden.core.model import (
-    ResourceState,
-    StackState,
-)
+from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.read.api import create_read_context
+from driftwarden.read.batch import plan_batch_requests
+from driftwarden.read.context import ReadContext
+from driftwarden.read.prefetch_cache import PrefetchedResponses
+from driftwarden.read.scheduler import ReadJob, ReadScheduler
 from driftwarden.resources.skipped import should_read
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.batch import plan_batch_requests
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.prefetch_cache import PrefetchedResponses
-from driftwarden.scan.read.scheduler import ReadJob, ReadScheduler
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 T = TypeVar("T")

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.model import Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.scan.resource.expected import ExpectedState
 from driftwarden.scan.resource.result import ResourceScanResult
 

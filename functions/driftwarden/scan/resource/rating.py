@@ -8,22 +8,22 @@ from functools import cache, cached_property, partial
 from math import ceil
 from typing import TYPE_CHECKING, Final
 
-from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.compare.severity.credentials import PLAINTEXT_CREDENTIAL
-from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.changed_fields import FieldKind, FieldPosition, narrow_to_element, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.severity import Severity, SeverityLevel, Wording
+from driftwarden.properties.canonical.policy import has_statements
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.findings import exposes_credential
+from driftwarden.severity.credentials import PLAINTEXT_CREDENTIAL
+from driftwarden.severity.rule import build_severity
 
 if TYPE_CHECKING:
-    from driftwarden.compare.severity.classify import StackClassifier
+    from driftwarden.severity.classify import StackClassifier
 
 _UNRATED: Final = build_severity(
     "", SeverityLevel.HIGH, Wording(consequence="an internal error prevented the rating, so check this edit")
@@ -247,7 +247,7 @@ class DifferenceRater:
     def classifier(self) -> StackClassifier:
         """The stack's classifier."""
         # Imported lazily because there are many rules and most scans find no drift.
-        from driftwarden.compare.severity.classify import StackClassifier
+        from driftwarden.severity.classify import StackClassifier
 
         scanner = self._scanner
         account = scanner.context.account_id

@@ -8,8 +8,6 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from driftwarden.compare.compounds import combine_members
-from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
@@ -17,8 +15,10 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, ResourceResult
 from driftwarden.core.model import NotComparedCause, Outcome, Properties, PropertyPath, ResourceState
 from driftwarden.core.redacted import RedactedPath
+from driftwarden.properties.rules.elements import get_property
+from driftwarden.properties.rules.explain import PathDecision
+from driftwarden.read.context import ReadContext
 from driftwarden.resources.registry import can_recreate, list_watched_names
-from driftwarden.scan.read.context import ReadContext
 from driftwarden.scan.resource.additions import Addition, ScannedChildren
 from driftwarden.scan.resource.hashing import to_display_value
 from driftwarden.scan.resource.trusted_values import is_trusted_value

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.severity.credentials import ROTATED
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import Properties, SecretText, StackState
 from driftwarden.core.property_paths import iter_strings, overlaps
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.scan.resource.expected import ExpectedState
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.resolvers import LiveResolver, ReferenceResolver
+from driftwarden.severity.credentials import ROTATED
 
 
 def rate_rotated_copies(

@@ -12,8 +12,6 @@ from functools import partial
 from typing import NamedTuple, Protocol
 
 from driftwarden.compare.coverage import find_gaps, is_editable
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -34,18 +32,20 @@ from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.core.property_paths import is_within, iter_strings, replace_value
 from driftwarden.core.severity import Severity
 from driftwarden.core.stacks import StateOrigin
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import PathDecision
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context, run_read
+from driftwarden.read.children import AccountListings, ChildReadContext
+from driftwarden.read.code import AssetHashes
+from driftwarden.read.context import ReadContext
+from driftwarden.read.definitions import download_definition
+from driftwarden.read.prefetch_cache import PrefetchCache, PrefetchedResponses
+from driftwarden.read.unmodeled import list_unmodeled_gaps
+from driftwarden.read.unmodeled_nested import fill_unmodeled_fields
+from driftwarden.read.unread_fields import drop_unread_fields
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context, run_read
-from driftwarden.scan.read.children import AccountListings, ChildReadContext
-from driftwarden.scan.read.code import AssetHashes
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.definitions import download_definition
-from driftwarden.scan.read.prefetch_cache import PrefetchCache, PrefetchedResponses
-from driftwarden.scan.read.unmodeled import list_unmodeled_gaps
-from driftwarden.scan.read.unmodeled_nested import fill_unmodeled_fields
-from driftwarden.scan.read.unread_fields import drop_unread_fields
 from driftwarden.scan.resource.additions import ScannedChildren
 from driftwarden.scan.resource.children import scan_children
 from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confirm_outputs

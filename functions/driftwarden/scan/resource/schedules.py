@@ -12,16 +12,16 @@ from dataclasses import replace
 
 from driftwarden.compare.differ.autoscaling import get_autoscaled_paths
 from driftwarden.compare.owners.children import ChildMatcher
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.type_rules import get_type_rules
+from driftwarden.read.api import create_read_context
+from driftwarden.read.children import ChildReadContext
+from driftwarden.read.context import ReadContext
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.siblings import ChainedLookup
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.children import ChildReadContext
-from driftwarden.scan.read.context import ReadContext
 
 
 def find_added_schedules(

@@ -12,8 +12,13 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Any
 
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules.elements import (
+from driftwarden.core.difference import Difference
+from driftwarden.core.keyed_lists import get_element_name
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
+from driftwarden.core.pairing import ListIndex
+from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.elements import (
     get_element,
     get_property,
     has_pairs,
@@ -21,17 +26,12 @@ from driftwarden.compare.rules.elements import (
     replace_element,
     unwrap_pair,
 )
-from driftwarden.compare.rules.properties import PropertyContext
-from driftwarden.compare.severity.values import is_unset
-from driftwarden.core.difference import Difference
-from driftwarden.core.keyed_lists import get_element_name
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
-from driftwarden.core.pairing import ListIndex
-from driftwarden.core.property_paths import get_value, iter_nodes, overlaps, replace_value
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.scalars import parse_scalar
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
+from driftwarden.severity.values import is_unset
 
 
 def is_trusted_value(

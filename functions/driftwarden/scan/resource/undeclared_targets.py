@@ -8,16 +8,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_element, get_property, replace_element
-from driftwarden.compare.severity.values import parse_number
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.elements import get_element, get_property, replace_element
 from driftwarden.resources.property_changes import describe_data_losses, iter_changes
 from driftwarden.resources.spec.warnings import becomes_empty
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.trusted_values import find_initial_value
+from driftwarden.severity.values import parse_number
 
 
 def choose_undeclared_target(result: ResourceScanResult, item: Difference) -> Difference:

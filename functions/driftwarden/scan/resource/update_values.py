@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.read.context import ReadContext
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.warnings import becomes_empty
-from driftwarden.scan.read.context import ReadContext
 
 
 class UpdateValues:

@@ -10,17 +10,17 @@ from functools import cached_property
 from typing import Any, Final
 
 from driftwarden.compare.owners.foreign_values import check_candidates, iter_declarations
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.errors import ReadError
 from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.context import ReadContext
+from driftwarden.read.unmodeled import is_unmodeled_path
 from driftwarden.resources.spec.attached_values import names_resource
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, list_or_empty
 from driftwarden.resources.spec.watched import CREATION_MARKER, WatchedField, is_same_marker_field
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.unmodeled import is_unmodeled_path
 
 DECLARED: Final = "(declared by another resource)"
 """Stands for a value that another resource's scan compares. A deploy may remove it with that resource."""

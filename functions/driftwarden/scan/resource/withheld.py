@@ -16,9 +16,9 @@ from driftwarden.core.findings import WITHHELD_BY, Gap, RedactedResource, StackR
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import UNKNOWN, Properties, PropertyPath, ReadFailure
 from driftwarden.core.property_paths import is_within, iter_leaves
+from driftwarden.read.context import ReadContext
 from driftwarden.resources.cloud_control import SERVICE
 from driftwarden.resources.schema.store import get_schema
-from driftwarden.scan.read.context import ReadContext
 
 
 def list_denied_gaps(live: Properties, context: ReadContext) -> list[Gap]:

@@ -12,13 +12,13 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.model import Outcome, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.rating import DifferenceRater
@@ -56,7 +56,7 @@ from driftwarden.scan.snapshots.values.updates import (
 )
 
 if TYPE_CHECKING:
-    from driftwarden.scan.cloudtrail.event_history import EventHistory
+    from driftwarden.cloudtrail.event_history import EventHistory
 
 
 class ResourceDiff(NamedTuple):

@@ -9,15 +9,13 @@ from functools import cache, lru_cache
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.formatting.names import format_s3_uri, format_stack_name
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts, locate_history
-from driftwarden.reports.storage.keys import build_snapshot_backup_key, build_snapshot_key
-from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
-from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -27,6 +25,8 @@ from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
 from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
+from driftwarden.storage.keys import build_snapshot_backup_key, build_snapshot_key
+from driftwarden.storage.s3 import AWS_ERRORS, ReportBucket
 
 NOT_CHECKED = (
     "Without a snapshot, as in a first scan, most common edits of properties that the template omits are "

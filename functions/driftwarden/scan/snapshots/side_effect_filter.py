@@ -30,7 +30,7 @@ from driftwarden.scan.snapshots.storage.document import SideEffects
 from driftwarden.scan.snapshots.values.redeclared import record_open_finding
 
 if TYPE_CHECKING:
-    from driftwarden.scan.cloudtrail.event_history import EventHistory
+    from driftwarden.cloudtrail.event_history import EventHistory
     from driftwarden.scan.snapshots.deploys.side_effects import SideEffectChecker
 
 

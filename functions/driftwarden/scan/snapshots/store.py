@@ -13,6 +13,7 @@ from typing import NamedTuple
 from uuid import uuid4
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.paths import format_path
@@ -25,8 +26,6 @@ from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -41,6 +40,7 @@ from driftwarden.scan.snapshots.storage.document import ResourceSnapshot, StackS
 from driftwarden.scan.snapshots.storage.hash_key import HashKey
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
 from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
+from driftwarden.storage.s3 import ReportBucket
 
 log = logging.getLogger(__name__)
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
+from driftwarden.properties.rules.type_rules import get_type_rules
 
 
 def get_aliases(type_name: str, name: str) -> tuple[str, ...]:

@@ -11,14 +11,9 @@ import json
 from functools import cache, partial
 from typing import Any
 
-from driftwarden.compare.rules.elements import (
-    EntryIndex,
-    get_element,
-    get_property,
-    has_elements,
-)
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.policy_copies import remove_target
+from driftwarden.properties.rules.elements import EntryIndex, get_element, get_property, has_elements
 from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.text.references import MASK

@@ -8,16 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.compare.canonical.policy import has_statements
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.compare.rules.elements import (
-    get_element_key,
-    get_property,
-    has_pairs,
-    is_list_element,
-    unwrap_pair,
-)
-from driftwarden.compare.severity.rule import build_severity
 from driftwarden.core.changed_fields import WHOLE_VALUE, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, Suppression
@@ -27,6 +18,14 @@ from driftwarden.core.property_paths import iter_strings, map_keys, map_leaves, 
 from driftwarden.core.redacted import NO_VALUE, Redacted, RedactedPath, mark_redacted
 from driftwarden.core.severity import SeverityLevel, Wording
 from driftwarden.core.unknown_values import contains_unknown, describe_unknown
+from driftwarden.properties.canonical.policy import has_statements
+from driftwarden.properties.rules.elements import (
+    get_element_key,
+    get_property,
+    has_pairs,
+    is_list_element,
+    unwrap_pair,
+)
 from driftwarden.resources.registry import find_compound_at
 from driftwarden.secrets.by_form.credential_positions import is_in_secret_pair
 from driftwarden.secrets.by_form.credentials import SCRIPT_PROPERTIES, mask_credentials
@@ -37,6 +36,7 @@ from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.output.changed_fields import select_fields
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.text.references import MASK
+from driftwarden.severity.rule import build_severity
 
 MASKED_VALUE: Final = mark_redacted(MASK)
 _FINGERPRINT: Final = re.compile(r"(?<=\*\*\*) \(#[0-9a-f]+\)")

@@ -11,9 +11,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.core.model import ABSENT, Properties
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
 from driftwarden.secrets.by_path.mask import (
     FULL_MASK,

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import apply_substitutions
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.properties.canonical.document import apply_substitutions
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
 from driftwarden.secrets.text.embedded import parse_json_document

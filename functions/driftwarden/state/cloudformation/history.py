@@ -14,9 +14,9 @@ from enum import Enum, auto
 from itertools import count, islice
 from typing import Final, TypeAlias
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ABSENT, UNKNOWN, Marker, Properties
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.state.cloudformation.api import Item, StackApi
 
 _MAX_EVENTS: Final = 20_000

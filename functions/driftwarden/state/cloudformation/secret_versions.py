@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.core.errors import StateError
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
 from driftwarden.state.cloudformation.contents import StackContents

@@ -21,12 +21,12 @@ from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import DeploymentNotFound, PublishError, UsageError
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import SourceKind, StackId
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.deployment.region_search import DescribedStack
+from driftwarden.deployment.scanners import invoke_scanner
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
-from driftwarden.fleet.deployment.region_search import DescribedStack
-from driftwarden.fleet.deployment.scanners import invoke_scanner
 from driftwarden.reports.document import Notice, ScanReport
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.s3 import ReportBucket
 from scripts.demo.walkthrough import format_message
 from tests.support.cli.runner import invoke_cli_without_capsys as invoke
 from tests.support.memory.commands import list_rows
@@ -62,7 +62,7 @@ def deploy(monkeypatch: pytest.MonkeyPatch, target: ScanTarget) -> None:
     monkeypatch.delenv("DRIFTWARDEN_REPORTS_BUCKET")
     monkeypatch.setattr("driftwarden.cli.commands.explain.run.explain_stack", _explain_without_bucket)
     monkeypatch.setattr(
-        "driftwarden.fleet.deployment.lookup.find_deployment",
+        "driftwarden.deployment.lookup.find_deployment",
         lambda *_, **__: Deployment(clients=Clients(), main=main),
     )
 
@@ -417,5 +417,5 @@ class TestListedStack:
         def fail(*_: object, **__: object) -> None:
             raise DeploymentNotFound("There is no deployment.")
 
-        monkeypatch.setattr("driftwarden.fleet.deployment.lookup.find_deployment", fail)
+        monkeypatch.setattr("driftwarden.deployment.lookup.find_deployment", fail)
         assert "There is no deployment. Nothing watches Shop" in invoke("explain", "Shop").err

@@ -12,11 +12,11 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.aws.clients import get_default_clients
-from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget
-from driftwarden.fleet.deployment.status import load_status
-from driftwarden.fleet.report.collect import StoredResults
-from driftwarden.fleet.report.document import build_fleet_report
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.deployment.lookup import FleetScanTarget, StackScanTarget
+from driftwarden.status.collect import StoredResults
+from driftwarden.status.document import build_fleet_report
+from driftwarden.status.loader import load_status
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import list_rows, run_status
 from tests.support.memory.watched_stack import HISTORY, LATEST, WatchedStack, add_other_stack

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.reports.formats import FORMATS
+from driftwarden.cli.output.formats import FORMATS
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.watched_stack import IGNORE_GROUP, WatchedCloudFormationStack
 

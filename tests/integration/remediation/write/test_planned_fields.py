@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.elements import get_element, iter_differing_elements
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.elements import get_element, iter_differing_elements
 from driftwarden.remediation.model.items import PlanItem
 from tests.support.reverts.double_edits import CASES
 from tests.support.reverts.gaps import stub_operations

@@ -14,12 +14,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.elements import iter_differing_elements
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stacks import SourceKind
+from driftwarden.properties.rules.elements import iter_differing_elements
 from driftwarden.remediation.apply import replanning
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties

@@ -11,8 +11,8 @@ import boto3
 import pytest
 
 from driftwarden.remediation.model.plan import RefusalKind
-from driftwarden.reports.sentence import build_summary
 from driftwarden.scan.settings import ScanSettings
+from driftwarden.wording.sentence import build_summary
 from tests.support.reverts import gaps
 from tests.support.reverts.sandbox import REGION, Sandbox
 

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
+from driftwarden.cloudtrail.attribution.effects import Effect, find_effect
+from driftwarden.cloudtrail.attribution.queries import build_query
 from driftwarden.core.formatting.timestamps import EPOCH
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
-from driftwarden.scan.cloudtrail.attribution.queries import build_query
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.state.store import StateStore
 from tests.support.memory.memory_aws import build_client_error

@@ -12,9 +12,9 @@ import pytest
 from moto.rds.models import rds_backends
 
 from driftwarden.core.model import ReadFailure
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
 from driftwarden.state.lock import LockStatus
+from driftwarden.storage.s3 import ReportBucket
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import (
     CANARY,

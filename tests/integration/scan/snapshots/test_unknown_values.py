@@ -16,6 +16,7 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, UnknownValue
@@ -24,7 +25,6 @@ from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.reports.builder import build_scan_report
 from driftwarden.reports.document import ScanMetadata
-from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.formats.cdkd import build_stack_object
 from driftwarden.reports.text import format_report
 from driftwarden.secrets.by_path.mask import get_nested_value

@@ -361,7 +361,7 @@ def test_id_of_unknown_form_is_deleted_only_if_an_earlier_scan_read_it(
     outcomes = []
     for response in (DeletedResource(), LiveResource({"Size": 1}), DeletedResource(), DeletedResource()):
         monkeypatch.setattr(
-            "driftwarden.scan.read.cloud_control.read_declared_type", lambda _, result=response: result
+            "driftwarden.read.cloud_control.read_declared_type", lambda _, result=response: result
         )
         outcomes.append(account.scan().resources[0].outcome)
     assert outcomes == [Outcome.NOT_SUPPORTED, Outcome.CLEAN, Outcome.DELETED, Outcome.DELETED]
@@ -373,7 +373,7 @@ def test_service_confirms_a_deletion_that_cloud_control_reports(
     gateway = account.client("apigateway")
     api = gateway.create_rest_api(name="shop")["id"]
     account.cfn.deploy("Shop", {"Api": ("AWS::ApiGateway::RestApi", api, {"Name": "shop"})})
-    monkeypatch.setattr("driftwarden.scan.read.cloud_control._get_resource", lambda _: DeletedResource())
+    monkeypatch.setattr("driftwarden.read.cloud_control._get_resource", lambda _: DeletedResource())
     assert account.scan().resources[0].outcome is not Outcome.DELETED
     gateway.delete_rest_api(restApiId=api)
     assert account.scan().resources[0].outcome is Outcome.DELETED

@@ -10,10 +10,10 @@ import pytest
 
 from driftwarden.core.errors import StateConflict, StateError, StateNotFound
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
-from driftwarden.reports.next_steps import format_deletion_advice
-from driftwarden.reports.storage.keys import LATEST, build_latest_key, parse_stack_key
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.state.cloudformation.api import StackApi
+from driftwarden.storage.keys import LATEST, build_latest_key, parse_stack_key
+from driftwarden.wording.next_steps import format_deletion_advice
 from tests.support.cloudformation.account import CUSTOM, QUEUE, REGION, SHOP, UNKNOWN_VALUE, Account
 from tests.support.cloudformation.fake import NESTED, FakeStack
 

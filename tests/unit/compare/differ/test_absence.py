@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonResult
+from driftwarden.properties.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 

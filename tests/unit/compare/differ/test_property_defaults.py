@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.properties.rules.elements import get_property
 
 
 def test_schema_supplies_the_default_of_an_undeclared_property() -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT
+from driftwarden.properties.rules.context import ComparisonResult
 
 Diff = Callable[..., ComparisonResult]
 

@@ -10,9 +10,9 @@ import pytest
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.foreign_values import check_child
 from driftwarden.compare.owners.uncertain_children import find_uncertain_children
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import format_unknown
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.registry import find_parent_type
 from driftwarden.resources.spec.children import ChildCollection
 from tests.support.scanners import make_record

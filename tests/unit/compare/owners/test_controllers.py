@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.properties.rules.context import ComparisonContext
 from tests.support.compare.deployed import ACCOUNT, REGION, Deployed
 
 GROUP = f"arn:aws:elasticloadbalancing:{REGION}:{ACCOUNT}:targetgroup/{{}}/1".format

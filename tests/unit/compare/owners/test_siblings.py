@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonResult
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonResult
 from tests.support.compare.siblings import SIBLING_CASES
 
 Diff = Callable[..., ComparisonResult]

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonResult
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.compare.values.string_rules import get_value_kind
+from driftwarden.properties.rules.context import ComparisonResult
+from driftwarden.properties.rules.properties import get_root_context
 from tests.support.compare.string_properties import (
     ACCOUNT,
     EQUIVALENT_BY_KIND,

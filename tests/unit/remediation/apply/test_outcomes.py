@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.items import _MaskedLookup
 from driftwarden.remediation.write import update as update_module

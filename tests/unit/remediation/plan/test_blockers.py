@@ -9,10 +9,10 @@ from unittest.mock import Mock, patch
 import pytest
 
 from driftwarden.compare.coverage import UNSUPPORTED_REASON
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ResourceState
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.preconditions import find_blockers

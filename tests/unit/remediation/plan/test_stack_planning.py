@@ -66,7 +66,7 @@ def plan(monkeypatch: pytest.MonkeyPatch, requests: Any) -> Planner:
         reads = {
             r.logical_id: LiveResource(live) if isinstance(live, dict) else live for r, live in resources
         }
-        for module in ("scan.resource.scanner", "scan.read.api"):
+        for module in ("scan.resource.scanner", "read.api"):
             monkeypatch.setattr(f"driftwarden.{module}.run_read", lambda read: reads[read.record.logical_id])
         monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
         subject, *siblings = (record for record, _ in resources)

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.severity.concerns import ConcernKind
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.remediation.plan.risks import list_plan_warnings
-from driftwarden.reports.sentence import summarize_finding
+from driftwarden.severity.concerns import ConcernKind
+from driftwarden.wording.sentence import summarize_finding
 from tests.support.reverts.offline import Case, plan_findings, scan_case
 from tests.support.tables import table
 

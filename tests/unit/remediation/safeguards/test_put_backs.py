@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from unittest.mock import Mock
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ForeignResource
 from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts, list_conflict_warnings
 from driftwarden.remediation.write.desired import DesiredProperties
 from tests.support.scanners import make_record

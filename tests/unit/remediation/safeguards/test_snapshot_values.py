@@ -8,12 +8,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind, Suppression, SuppressionKind
 from driftwarden.core.model import ABSENT, Acceptance, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import replace_value
 from driftwarden.core.rules.ignore_rules import RuleUsage
+from driftwarden.properties.rules.elements import get_element
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.plan.step import ResourcePlan

@@ -10,12 +10,12 @@ import pytest
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported
 from driftwarden.core.model import ResourceState
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.write import writes
 from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.quotas import RateLimiter
 from tests.support.reverts.stubs import NO_DELAYS, Requests
 
 KIND = "AWS::Athena::WorkGroup"

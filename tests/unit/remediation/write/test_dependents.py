@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.elements import get_property
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.messages.fields import build_plan_entries
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.text.plans import list_item_notes
 from driftwarden.remediation.write.dependents import add_dependents

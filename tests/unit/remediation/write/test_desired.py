@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.model import ABSENT, NotComparedCause, PropertyPath, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.write.desired import DesiredProperties, build_desired
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference

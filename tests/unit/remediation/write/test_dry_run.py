@@ -12,6 +12,7 @@ import pytest
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ResourceState
 from driftwarden.gate.iam.permission_check import RevertGrants, check_access
+from driftwarden.read.api import create_read_context
 from driftwarden.remediation.apply.verification import WriteVerifier
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResourcePlan
@@ -20,7 +21,6 @@ from driftwarden.remediation.write.dependents import add_dependents
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.sender import DryRunSender
 from driftwarden.remediation.write.update import UpdateContext
-from driftwarden.scan.read.api import create_read_context
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.stubs import Requests
 from tests.support.scanners import make_record, make_scanner, rescan_offline

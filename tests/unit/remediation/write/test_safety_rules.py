@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import pytest
 
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.safeguards.declared_warnings import list_data_losses, list_warnings
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write import update as update_module

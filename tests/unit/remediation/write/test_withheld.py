@@ -12,6 +12,10 @@ import pytest
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState, SecretText
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import create_read_context
+from driftwarden.read.context import ReadContext
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.write import update
 from driftwarden.remediation.write.sender import LiveSender
 from driftwarden.remediation.write.update import UpdateContext
@@ -24,10 +28,6 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import create_read_context
-from driftwarden.scan.read.context import ReadContext
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.secrets.by_path.placeholders import iter_placeholders
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests
 

@@ -20,12 +20,12 @@ from botocore.validate import ParamValidator
 from ocsf_json_schema import get_ocsf_schema
 from ocsf_json_schema.embedded import OcsfJsonSchemaEmbedded
 
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.redacted import mark_redacted
-from driftwarden.reports.display import format_difference, sort_findings
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.formats import FORMATS
 from driftwarden.reports.formats.csv import COLUMNS
 from driftwarden.reports.formats.ocsf import VERSION
+from driftwarden.wording.display import format_difference, sort_findings
 
 SARIF = json.loads(Path(__file__).with_name("schemas").joinpath("sarif-2.1.0.json").read_text())
 

@@ -12,14 +12,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from driftwarden.compare.changed_fields import find_unequal_fields
-from driftwarden.compare.severity.classify import StackClassifier
 from driftwarden.core.changed_fields import narrow_to_element, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import Properties
 from driftwarden.core.severity import Severity
-from driftwarden.reports.field_lines import describe_fields
-from driftwarden.reports.sentence import summarize_finding
+from driftwarden.severity.classify import StackClassifier
+from driftwarden.wording.field_lines import describe_fields
+from driftwarden.wording.sentence import summarize_finding
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 

@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import driftwarden
+from driftwarden.cli.lookup.rule_text import format_ignore_rule
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding, Kind, StackReport
@@ -19,7 +20,6 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.severity import Severity, SeverityLevel
-from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.rule_checks import list_rule_ids, rate_rule
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from tests.support.paths import ROOT
@@ -296,7 +296,7 @@ def test_severity_rule_with_an_unknown_id_gets_a_warning() -> None:
 
 def test_every_built_in_rule_id_is_known() -> None:
     package = Path(driftwarden.__file__).parent
-    files = (*package.glob("compare/severity/*.py"), *package.glob("scan/**/*.py"))
+    files = (*package.glob("severity/*.py"), *package.glob("scan/**/*.py"))
     source = "".join(file.read_text(encoding="utf-8") for file in files)
     assert set(re.findall(r'"([A-Z]+-[A-Z0-9-]+|G\d)"', source)) <= list_rule_ids()
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from driftwarden.compare.severity.rules import RULES
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.scan.evaluate.rule_checks import rate_rule
+from driftwarden.severity.rules import RULES
 
 
 def ignore(path: str, more: str = "") -> str:

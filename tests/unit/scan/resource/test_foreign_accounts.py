@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.severity.accounts import escalate_foreign_account
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Kind
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.severity.accounts import escalate_foreign_account
 from tests.support.scanners import make_record, scan_offline
 
 OTHER = "999900001111"

@@ -8,7 +8,7 @@ import pytest
 
 from driftwarden.compare.captured_masks import fill_masks
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
+from driftwarden.properties.rules.context import ComparisonContext
 from tests.support.scan.captures import WatchedResource
 from tests.support.scanners import make_record
 

@@ -10,11 +10,11 @@ from unittest.mock import patch
 import pytest
 
 from driftwarden.compare.coverage import is_editable
-from driftwarden.compare.rules.properties import get_record_context
 from driftwarden.core.findings import ExpectedFrom, Finding
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves, map_leaves
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.properties.rules.properties import get_record_context
 from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scan.harmful_changes import CASES, PROTECTIONS, build_properties

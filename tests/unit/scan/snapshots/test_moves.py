@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.model import DeletedResource
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.storage.keys import build_history_key
+from driftwarden.storage.keys import build_history_key
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.memory_fleet import MemoryFleet

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, ResourceState, SecretText
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case, get_substitution_targets
 from driftwarden.secrets.output.collect import register_live_secrets
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline

@@ -7,14 +7,10 @@ from collections.abc import Iterator, Sequence
 from driftwarden.cli.commands.accept import AcceptOptions
 from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
 from driftwarden.cli.invocation import get_invocation
-from driftwarden.cli.lookup.rule_draft import (
-    LOCAL_RULE_NOTE,
-)
+from driftwarden.cli.lookup.rule_draft import LOCAL_RULE_NOTE
 from driftwarden.cli.lookup.rule_file import print_diff
 from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.options import (
-    DriftAction,
-)
+from driftwarden.cli.options import DriftAction
 from driftwarden.cli.responses.accept import (
     AcceptanceProposal,
     propose_acceptance,
@@ -26,8 +22,8 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
-from driftwarden.reports.description import describe_edits
 from driftwarden.reports.text import format_entry
+from driftwarden.wording.description import describe_edits
 
 
 def run_accept(options: AcceptOptions) -> int:

@@ -13,16 +13,16 @@ from typing import Any
 import orjson
 
 from driftwarden.compare.coverage import find_gaps
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import PathDecision
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import log_internal_error
 from driftwarden.core.findings import Kind, ResourceResult
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.model import ABSENT, Outcome, PropertyPath, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.core.stored_dataclasses import dump_dataclass
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import PathDecision
 from driftwarden.reports.formats.cdkd import serialize_change
-from driftwarden.reports.stored_dataclasses import dump_dataclass
 from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.resource.expansion import expand_record

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from driftwarden.core.errors import DriftwardenError
-from driftwarden.fleet.deployment.lookup import translate_aws_errors
+from driftwarden.deployment.lookup import translate_aws_errors
 
 
 @dataclass(frozen=True, slots=True)

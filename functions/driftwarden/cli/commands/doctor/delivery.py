@@ -19,7 +19,7 @@ from driftwarden.core.deployment_outputs import CHAT_OUTPUT, URGENT_OUTPUT
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import get_current_time
-from driftwarden.fleet.deployment.lookup import Deployment
+from driftwarden.deployment.lookup import Deployment
 from driftwarden.notifications.alert.alarm import Alarm
 from driftwarden.notifications.alert.build import build_test_document
 from driftwarden.notifications.alert.message import Alert

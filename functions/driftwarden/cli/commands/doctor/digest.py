@@ -10,10 +10,10 @@ from driftwarden.cli.commands.doctor.check import Check
 from driftwarden.cli.commands.doctor.monitoring import list_scheduled_arns
 from driftwarden.core.deployment_outputs import DIGEST_OUTPUT, PAGES_OUTPUT
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.fleet.deployment.lookup import Deployment
+from driftwarden.deployment.lookup import Deployment
 from driftwarden.notifications.digest.state import MAX_DIGEST_INTERVAL, DigestState
-from driftwarden.reports.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY, HISTORY_PAGE_KEY, STATUS_PAGE_KEY
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.storage.keys import DIGEST_QUEUE, DIGEST_STATE_KEY, HISTORY_PAGE_KEY, STATUS_PAGE_KEY
+from driftwarden.storage.s3 import ReportBucket
 
 _MAX_PAGE_AGE: Final = timedelta(hours=3)
 

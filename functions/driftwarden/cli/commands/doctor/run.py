@@ -22,7 +22,7 @@ from driftwarden.core.deployment_settings import advise_change
 from driftwarden.core.errors import ConfigurationError, CredentialsError
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import format_count
-from driftwarden.fleet.deployment.lookup import FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.deployment.lookup import FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.resources.schema.store import get_schema_date
 
 _STABLE_STATUSES: Final = frozenset({"CREATE_COMPLETE", "UPDATE_COMPLETE", "IMPORT_COMPLETE"})

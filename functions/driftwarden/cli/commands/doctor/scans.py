@@ -15,11 +15,11 @@ from driftwarden.core.exit_codes import INCOMPLETE
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackId
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.findings.schedule import FULL_SCAN_INTERVAL
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, ScanTarget, StackScanTarget
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import LATEST
-from driftwarden.reports.storage.latest import load_latest_reports
+from driftwarden.storage.keys import LATEST
+from driftwarden.storage.latest import load_latest_reports
 
 _DENIAL: Final = re.compile(
     rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"

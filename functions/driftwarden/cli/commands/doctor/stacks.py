@@ -18,7 +18,7 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import is_bootstrap_stack
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
 from driftwarden.scan.sources import open_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 

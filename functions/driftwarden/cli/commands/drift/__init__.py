@@ -26,9 +26,9 @@ from driftwarden.cli.options import (
     reports_option,
     stack_regions_option,
 )
+from driftwarden.cli.output.formats import FORMATS
 from driftwarden.core.errors import UsageError
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.reports.formats import FORMATS
 
 _OUTPUT_FORMATS: Final = ("text", "json", *FORMATS, "diagnostics")
 

@@ -18,6 +18,7 @@ from driftwarden.cli.exit_codes import FAILED
 from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.selectors import warn_unmatched_paths
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
+from driftwarden.cli.output.formats import FORMATS, render_chunks
 from driftwarden.cli.session import CommandSession, warn_about_stack
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.exit_codes import combine_exit_codes, compute_exit_code, is_fully_compared
@@ -28,12 +29,11 @@ from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.display import format_levels, list_warnings
-from driftwarden.reports.formats import FORMATS, render_chunks
 from driftwarden.reports.summary_line import format_summary
 from driftwarden.reports.text import MARKS
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads
 from driftwarden.scan.stack import PreviewCallback
+from driftwarden.wording.display import format_levels, list_warnings
 
 if TYPE_CHECKING:
     from driftwarden.reports.document import ScanReport

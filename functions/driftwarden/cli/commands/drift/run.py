@@ -30,7 +30,7 @@ from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import build_unreadable_report
 
 if TYPE_CHECKING:
-    from driftwarden.reports.storage.s3 import ReportBucket
+    from driftwarden.storage.s3 import ReportBucket
 
 
 def run_drift(options: DriftOptions) -> int:

@@ -19,9 +19,9 @@ from driftwarden.core.errors import StateError
 from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import StackState
-from driftwarden.reports.display import format_location
 from driftwarden.scan.resource.jobs import ProgressCallback
 from driftwarden.scan.stack import BatchScan, PreviewCallback
+from driftwarden.wording.display import format_location
 
 
 def scan_sources(

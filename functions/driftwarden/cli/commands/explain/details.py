@@ -12,10 +12,10 @@ from driftwarden.core.formatting.timestamps import get_current_time
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.description import Entry, FindingView, describe_edits
-from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScannerInfo
 from driftwarden.scan.explanation import Explanation
+from driftwarden.wording.description import Entry, FindingView, describe_edits
+from driftwarden.wording.display import sort_findings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

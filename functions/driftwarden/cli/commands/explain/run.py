@@ -28,6 +28,8 @@ from driftwarden.cli.lookup.sources import switch_source
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import (
     ConfigurationError,
@@ -52,18 +54,16 @@ from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.reports.display import sort_findings
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands, list_state_options
-from driftwarden.reports.storage.keys import build_report_key
-from driftwarden.reports.storage.s3 import ReportBucket
-from driftwarden.scan.cloudtrail.attribution.author_finder import AuthorFinder
-from driftwarden.scan.cloudtrail.event_history import EventHistory
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.output.findings import mask_value
 from driftwarden.secrets.output.physical_ids import mask_physical_id
+from driftwarden.storage.keys import build_report_key
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.display import sort_findings
 
 _REPEATED_OPTIONS: Final = ("profile", "role_arn", "reports_bucket", "control_bucket", "ignore_file")
 _MAX_EXPLAINED: Final = 3

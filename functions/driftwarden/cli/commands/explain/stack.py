@@ -20,21 +20,21 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
+from driftwarden.deployment.lookup import FleetScanTarget, ScanTarget, StackScanTarget
+from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.findings.health.outage import list_outage_stacks
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_supported_history, locate_account_facts
-from driftwarden.fleet.deployment.lookup import FleetScanTarget, ScanTarget, StackScanTarget
-from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden.notifications.known_authors import add_shared_authors
 from driftwarden.notifications.reasons import explain_alerts
 from driftwarden.notifications.situation import Situation
-from driftwarden.reports.description import describe_edits
-from driftwarden.reports.storage.keys import HISTORIES, build_stack_path
 from driftwarden.reports.text import SEVERITY_STYLES
 from driftwarden.state.control import open_control_store
+from driftwarden.storage.keys import HISTORIES, build_stack_path
+from driftwarden.wording.description import describe_edits
 
 
 def explain_stack(session: CommandSession, options: ExplainOptions) -> int:

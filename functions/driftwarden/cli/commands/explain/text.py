@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.cli.commands.explain.details import ResourceDetails
-from driftwarden.compare.rules.explain import Verdict
+from driftwarden.cli.lookup.rule_text import format_ignore_rule
 from driftwarden.core.finding_ids import is_finding_id
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import Style, StyledLine
@@ -21,11 +21,8 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.model.value_hashes import identify_value
-from driftwarden.reports.description import ResourceName, describe_write
-from driftwarden.reports.display import sort_findings, sort_suppressed, summarize_children
-from driftwarden.reports.next_steps import NextStep
+from driftwarden.properties.rules.explain import Verdict
 from driftwarden.reports.offers import select_offer
-from driftwarden.reports.rule_text import format_ignore_rule
 from driftwarden.reports.stack_commands import Offer, StackCommands
 from driftwarden.reports.text import format_entry, format_omitted, format_report
 from driftwarden.scan.decisions import ORIGIN_FILE
@@ -33,6 +30,9 @@ from driftwarden.scan.explanation import Explanation
 from driftwarden.scan.snapshots.origin import DeploySignal
 from driftwarden.scan.snapshots.reader import NOT_CHECKED
 from driftwarden.scan.stack import PARTIAL_SCAN_WARNING
+from driftwarden.wording.description import ResourceName, describe_write
+from driftwarden.wording.display import sort_findings, sort_suppressed, summarize_children
+from driftwarden.wording.next_steps import NextStep
 
 _MAX_RULES: Final = 25
 _LOOKUP_LIMITS: Final = (

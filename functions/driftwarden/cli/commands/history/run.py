@@ -28,12 +28,12 @@ from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.deployment.filters import StackFilter
-from driftwarden.fleet.report.collect import StoredResults, load_summaries
-from driftwarden.fleet.report.document import StackRow
-from driftwarden.fleet.report.live_titles import apply_live_titles
-from driftwarden.reports.storage.keys import GATE_LOG, SCAN_LOG
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.collect import StoredResults, load_summaries
+from driftwarden.status.document import StackRow
+from driftwarden.status.filters import StackFilter
+from driftwarden.status.live_titles import apply_live_titles
+from driftwarden.storage.keys import GATE_LOG, SCAN_LOG
+from driftwarden.storage.s3 import ReportBucket
 
 _DAY_LENGTH: Final = len("2026-01-31")
 _NO_LAST_DAY: Final = "~"

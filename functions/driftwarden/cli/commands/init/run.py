@@ -29,7 +29,7 @@ from driftwarden.core.stack_query import ALL_REGIONS, StackQuery, is_pattern
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.core.text_files import read_text, replace_text
 from driftwarden.core.toml_file import parse_toml
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget, find_deployment
 from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.state.keys import DEFAULT_PREFIX
 

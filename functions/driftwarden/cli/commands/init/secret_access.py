@@ -9,10 +9,10 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.model import StackState
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.secrets.resolve.fetch import SecretLocation
 from driftwarden.secrets.resolve.required_reads import get_required_reads
 from driftwarden.secrets.text.references import SECRETS_MANAGER
+from driftwarden.storage.s3 import AWS_ERRORS
 
 
 def build_secret_settings(

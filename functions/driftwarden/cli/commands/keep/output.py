@@ -14,7 +14,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT
 from driftwarden.keep.report import KeepReport, KeepResult, Status
-from driftwarden.reports.display import format_location
+from driftwarden.wording.display import format_location
 
 _MAX_NAMES: Final = 10
 _LABELS: Final = {

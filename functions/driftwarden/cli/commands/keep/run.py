@@ -38,11 +38,11 @@ from driftwarden.keep.diff import format_diff
 from driftwarden.keep.no_echo import register_no_echo
 from driftwarden.keep.report import KeepReport, KeepResult, Status, advise_program, patch_template
 from driftwarden.keep.source_lines import read_source_lines
-from driftwarden.reports.display import format_resource
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.template.parser import parse_template
 from driftwarden.state.template.resolver import limit_recursion
+from driftwarden.wording.display import format_resource
 
 _REFUSED: Final = 2
 

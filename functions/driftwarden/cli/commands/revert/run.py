@@ -23,9 +23,9 @@ from driftwarden.gate.documents import shorten_id
 from driftwarden.gate.messages.approval_text import group_writes, render_warnings
 from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.gate.status_text import render_plan_status, render_requests, serialize_plan_status
-from driftwarden.reports.storage.keys import HISTORIES
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.state.selection import search_stacks
+from driftwarden.storage.keys import HISTORIES
+from driftwarden.storage.s3 import ReportBucket
 
 _CONFLICTING_ARGUMENTS: Final = (
     "Name either finding ids, or one stack or construct path. Ids do not take --stack-region, "

@@ -24,7 +24,7 @@ from driftwarden.core.rules.authors import remove_authors
 from driftwarden.core.rules.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import read_text
-from driftwarden.fleet.deployment.lookup import StackScanTarget
+from driftwarden.deployment.lookup import StackScanTarget
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem
 from driftwarden.state.bucket import FetchedObject
 

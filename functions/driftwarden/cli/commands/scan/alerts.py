@@ -12,10 +12,10 @@ from driftwarden.core.deployment_outputs import ALERTS_OUTPUT, CHAT_OUTPUT
 from driftwarden.core.errors import PublishError
 from driftwarden.core.exit_codes import CLEAN
 from driftwarden.core.formatting.timestamps import format_time
+from driftwarden.deployment.lookup import Deployment
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import IN_DIGEST
 from driftwarden.findings.storage.store import load_history
-from driftwarden.fleet.deployment.lookup import Deployment
 from driftwarden.notifications.causes import Silence
 from driftwarden.notifications.sinks.sns import (
     find_alerts_topic,
@@ -25,7 +25,7 @@ from driftwarden.notifications.sinks.sns import (
 )
 from driftwarden.notifications.updates import list_topic_news
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.s3 import AWS_ERRORS
+from driftwarden.storage.s3 import AWS_ERRORS
 
 UNCONFIRMED: Final = (
     "The alert waits, because its topic has no confirmed subscriber. "

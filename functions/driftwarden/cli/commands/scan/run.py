@@ -32,16 +32,16 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
+from driftwarden.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
+from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.fleet.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
-from driftwarden.fleet.deployment.scanners import find_stack_scanner, invoke_scanner
-from driftwarden.fleet.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.reports.document import ScanReport
-from driftwarden.reports.storage.keys import HISTORIES, build_report_key, parse_stack_paths
-from driftwarden.reports.storage.latest import load_latest_reports
 from driftwarden.reports.text import format_report
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.storage.keys import HISTORIES, build_report_key, parse_stack_paths
+from driftwarden.storage.latest import load_latest_reports
 
 _MAX_CONCURRENT_SCANS: Final = 8
 _POLL_SECONDS: Final = 2

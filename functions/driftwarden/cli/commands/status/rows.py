@@ -7,8 +7,8 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.managed_stacks import find_managing_tool
-from driftwarden.fleet.report.document import FindingRow, FleetReport, StackRow, UnwatchedItem
-from driftwarden.reports.description import PARTLY_UNDONE
+from driftwarden.status.document import FindingRow, FleetReport, StackRow, UnwatchedItem
+from driftwarden.wording.description import PARTLY_UNDONE
 
 CSV_COLUMNS: Final = (
     "severity",

@@ -27,15 +27,15 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.unmanaged import UNMANAGED_STACK
-from driftwarden.fleet.deployment.status import EstateStatus, find_unused_rules, load_status
-from driftwarden.fleet.report.document import FleetReport, UnreadableLocation
-from driftwarden.fleet.report.edits import StackEdit, describe_total, list_stack_edits
-from driftwarden.fleet.report.problems import ScanProblem, list_problems
 from driftwarden.pages.download import download_pages
 from driftwarden.pages.status import render_status_page
-from driftwarden.reports.display import format_gap_count
 from driftwarden.reports.formats.csv import render_table
-from driftwarden.reports.storage.s3 import ReportBucket
+from driftwarden.status.document import FleetReport, UnreadableLocation
+from driftwarden.status.edits import StackEdit, describe_total, list_stack_edits
+from driftwarden.status.loader import EstateStatus, find_unused_rules, load_status
+from driftwarden.status.problems import ScanProblem, list_problems
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.display import format_gap_count
 
 _MAX_UNWATCHED_NAMES: Final = 5
 _NO_UNMANAGED: Final = (

@@ -19,10 +19,10 @@ from driftwarden.core.formatting.timestamps import format_age
 from driftwarden.core.grouping import group_by
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
-from driftwarden.fleet.report.document import StackRow
-from driftwarden.fleet.report.edits import StackEdit, sort_edits
-from driftwarden.reports.description import PARTLY_UNDONE, Entry, describe_author, explain_once, list_changes
 from driftwarden.reports.text import SEVERITY_STYLES
+from driftwarden.status.document import StackRow
+from driftwarden.status.edits import StackEdit, sort_edits
+from driftwarden.wording.description import PARTLY_UNDONE, Entry, describe_author, explain_once, list_changes
 
 _MAX_IDS: Final = 4
 _INDENT: Final = "    "

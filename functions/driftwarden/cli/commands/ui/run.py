@@ -12,7 +12,7 @@ from driftwarden.cli.ui.guard import Guard
 from driftwarden.cli.ui.server import open_listener, serve
 from driftwarden.cli.ui.workspace import Workspace
 from driftwarden.core.errors import DeploymentNotFound
-from driftwarden.reports.html_page import build_policy
+from driftwarden.pages.render import build_policy
 
 
 def run_ui(options: UiOptions) -> int:

@@ -15,12 +15,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from driftwarden.compare.declared.validation import ModelValidator
-from driftwarden.compare.rules.elements import get_property
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import escape_pointer_token, get_value, replace_value
+from driftwarden.properties.rules.elements import get_property
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.remediation.write.cloud_control.write_only import ModelNotes, WriteOnlyRestorer
 from driftwarden.resources.registry import get_declared_properties, get_update_handler
 from driftwarden.resources.schema.store import get_schema

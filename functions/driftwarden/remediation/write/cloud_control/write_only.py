@@ -20,12 +20,12 @@ from typing import Any, Final, NamedTuple
 
 from driftwarden.compare.declared.lossy_text import may_be_damaged
 from driftwarden.compare.declared.template import is_declared
-from driftwarden.compare.rules.properties import WILDCARD
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within
 from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.rules.properties import WILDCARD
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler
 from driftwarden.resources.spec.warnings import UpdateWarning

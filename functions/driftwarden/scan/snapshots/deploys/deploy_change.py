@@ -15,12 +15,12 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_element, get_property, has_elements, replace_element
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_element, get_property, has_elements, replace_element
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

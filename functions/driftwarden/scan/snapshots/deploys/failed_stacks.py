@@ -18,12 +18,12 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
-from driftwarden.compare.rules.explain import PathDecision, Verdict
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values
 from driftwarden.scan.resource.rating import DifferenceRater

@@ -12,12 +12,12 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, FailedOperation, PropertyPath, RecordedVersion
 from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.elements import get_element, get_property
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

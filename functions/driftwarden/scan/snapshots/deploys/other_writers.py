@@ -12,18 +12,18 @@ from datetime import timedelta
 from functools import cached_property
 from typing import Any, Final
 
+from driftwarden.cloudtrail.attribution.effects import Effect, find_effect
+from driftwarden.cloudtrail.attribution.events import get_resource_references, is_service_write
+from driftwarden.cloudtrail.attribution.operations import TrailRecord, is_invoked_by
+from driftwarden.cloudtrail.attribution.resource_names import targets_resource
+from driftwarden.cloudtrail.change_events.resource_index import UNIQUE_ID_FORMS, find_parents
+from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.timestamps import EPOCH, Window, shift_timestamp
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.property_paths import get_value, iter_fields, iter_strings
 from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.resources.spec.identity import classify_id
-from driftwarden.scan.cloudtrail.attribution.effects import Effect, find_effect
-from driftwarden.scan.cloudtrail.attribution.events import get_resource_references, is_service_write
-from driftwarden.scan.cloudtrail.attribution.operations import TrailRecord, is_invoked_by
-from driftwarden.scan.cloudtrail.attribution.resource_names import targets_resource
-from driftwarden.scan.cloudtrail.change_events.resource_index import UNIQUE_ID_FORMS, find_parents
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.snapshots.storage.document import SideEffects, StackOperation
 
 _CLOCK_TOLERANCE: Final = timedelta(seconds=30)

@@ -16,13 +16,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.canonical.scalars import stringify_scalar
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import shift_timestamp
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
+from driftwarden.properties.canonical.scalars import stringify_scalar
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.pending import apply_pending_values

@@ -14,13 +14,13 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
 
+from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_optional_timestamp, shift_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.cloudtrail.event_history import EventHistory, EventHistoryError
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.deploys.other_writers import WriterSearch

@@ -11,11 +11,11 @@ from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from driftwarden.compare.comparison import compare
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import overlaps
+from driftwarden.properties.rules.elements import get_element
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
 from driftwarden.scan.resource.result import ResourceScanResult

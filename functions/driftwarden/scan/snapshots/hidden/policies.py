@@ -20,16 +20,16 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.canonical.policy import is_policy
 from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.property_paths import iter_nodes, iter_strings
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

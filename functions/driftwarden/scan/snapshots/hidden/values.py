@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from driftwarden.compare.canonical.document import try_parse_json
 from driftwarden.compare.coverage import is_editable
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.elements import index_elements
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.elements import index_elements
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.values.undeclared_values import is_externally_managed
 from driftwarden.secrets.text.references import MASK

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from driftwarden.compare.rules.elements import get_element, unwrap_pair
-from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.model import Acceptance, PropertyPath, StackState
 from driftwarden.core.policy_copies import add_target
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.unknown_values import has_masked
+from driftwarden.properties.rules.elements import get_element, unwrap_pair
+from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.scan.resource.result import ResourceScanResult
 
 

@@ -12,8 +12,6 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from driftwarden.compare.compounds import separate_members
-from driftwarden.compare.rules.elements import EntryIndex
-from driftwarden.compare.rules.path_index import PathIndex
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
@@ -23,6 +21,8 @@ from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
+from driftwarden.properties.rules.elements import EntryIndex
+from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.resources.registry import list_property_paths
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.hashing import SecretHasher

@@ -14,7 +14,6 @@ from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.elements import EntryIndex, get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import DeployMask, Evidence, Expectation, Observation
 from driftwarden.core.findings import ExpectedFrom, Kind
@@ -23,6 +22,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.severity import Severity
 from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.properties.rules.elements import EntryIndex, get_property
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder, is_hashed
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner

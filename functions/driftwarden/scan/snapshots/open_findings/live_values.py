@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from driftwarden.compare.rules.elements import EntryIndex, get_element, get_property
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
 from driftwarden.core.evidence import Observation
@@ -23,6 +22,7 @@ from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.value_hashes import hash_shown_value
+from driftwarden.properties.rules.elements import EntryIndex, get_element, get_property
 from driftwarden.resources.registry import find_compound_at, find_parent_type
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, is_hashed

@@ -16,14 +16,14 @@ from functools import partial
 from typing import Any
 
 from driftwarden.compare.declared.template_alignment import align_template
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.elements import get_element, get_property
 from driftwarden.core.evidence import Expectation
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_strings, overlaps
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.elements import get_element, get_property
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import SecretHasher, ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

@@ -9,15 +9,11 @@ from __future__ import annotations
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.reports.document import Notice
-from driftwarden.reports.storage.conditional import create_object, put_if_unchanged
-from driftwarden.reports.storage.corrupt import preserve_invalid
-from driftwarden.reports.storage.keys import (
-    build_corrupt_prefix,
-    build_snapshot_backup_key,
-    build_snapshot_key,
-)
-from driftwarden.reports.storage.s3 import ReportBucket
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
+from driftwarden.storage.conditional import create_object, put_if_unchanged
+from driftwarden.storage.corrupt import preserve_invalid
+from driftwarden.storage.keys import build_corrupt_prefix, build_snapshot_backup_key, build_snapshot_key
+from driftwarden.storage.s3 import ReportBucket
 
 
 class SnapshotObjects:

@@ -12,9 +12,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import PublishError
-from driftwarden.reports.storage.s3 import AWS_ERRORS
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.storage.secret_hashes import build_encryption_context, decrypt_key
+from driftwarden.storage.s3 import AWS_ERRORS
 
 _KEY_BYTES: Final = 32
 

@@ -16,8 +16,6 @@ from typing import Any
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PublishError, StateError
 from driftwarden.core.stacks import StackId
-from driftwarden.reports.storage.keys import build_snapshot_key
-from driftwarden.reports.storage.s3 import AWS_ERRORS, ReportBucket
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import list_relatives
@@ -28,6 +26,8 @@ from driftwarden.secrets.by_value.parts import split_secret
 from driftwarden.secrets.output.findings import MASKED_VALUE
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
 from driftwarden.secrets.text.references import MASK, may_contain_secrets
+from driftwarden.storage.keys import build_snapshot_key
+from driftwarden.storage.s3 import AWS_ERRORS, ReportBucket
 
 log = logging.getLogger(__name__)
 

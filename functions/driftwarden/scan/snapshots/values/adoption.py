@@ -11,11 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import get_element
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_element
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.resource.hashing import ValueEncoder, to_display_value
 from driftwarden.scan.resource.result import ResourceScanResult

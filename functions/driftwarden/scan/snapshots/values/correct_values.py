@@ -10,12 +10,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from driftwarden.compare.canonical.document import try_parse_json
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.elements import has_elements
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.elements import has_elements
+from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder

@@ -11,13 +11,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from driftwarden.compare.rules.elements import replace_element
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import Properties, PropertyPath, ResourceState, StackState
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.core.stacks import StateOrigin
+from driftwarden.properties.rules.elements import replace_element
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.resources.schema.store import get_schema_date
 from driftwarden.scan.resource.hashing import ValueEncoder

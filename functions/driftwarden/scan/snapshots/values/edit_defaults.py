@@ -12,11 +12,11 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
-from driftwarden.compare.rules.blocks import is_deeply_empty
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
 from driftwarden.core.unknown_values import contains_unknown
+from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

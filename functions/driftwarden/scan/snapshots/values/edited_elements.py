@@ -12,13 +12,13 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.elements import replace_element
 from driftwarden.core.changed_fields import NO_INDEX, FieldKind, undo_fields
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import replace_element
 from driftwarden.scan.resource.hashing import ValueEncoder, replace_hashes_with_unknown
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.values.undeclared_values import is_object_list, is_outside_capture

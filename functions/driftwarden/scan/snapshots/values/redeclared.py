@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.rules.elements import get_element, get_property, has_elements
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
+from driftwarden.properties.rules.elements import get_element, get_property, has_elements
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.storage.document import OpenFinding

@@ -13,13 +13,13 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from driftwarden.compare.rules.blocks import is_false_or_empty
-from driftwarden.compare.rules.elements import get_property, has_elements
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
-from driftwarden.compare.rules.type_rules import get_type_rules
 from driftwarden.core.difference import Difference
 from driftwarden.core.keyed_lists import index_entries
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.properties.rules.blocks import is_false_or_empty
+from driftwarden.properties.rules.elements import get_property, has_elements
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import CREATION_MARKER

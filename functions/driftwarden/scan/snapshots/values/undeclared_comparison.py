@@ -14,15 +14,15 @@ from dataclasses import replace
 from datetime import date
 from typing import Any
 
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.explain import PathDecision, Verdict
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.explain import PathDecision, Verdict
+from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ResourceScanResult

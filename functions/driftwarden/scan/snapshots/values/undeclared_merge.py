@@ -20,13 +20,13 @@ from driftwarden.compare.declared.template import mark_unknown_values
 from driftwarden.compare.differ.objects import is_new_field
 from driftwarden.compare.differ.undeclared import is_generated_id
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.rules.blocks import is_deeply_empty
-from driftwarden.compare.rules.context import ComparisonContext
-from driftwarden.compare.rules.properties import PropertyContext
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import ListIndex
+from driftwarden.properties.rules.blocks import is_deeply_empty
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder, replace_hashes_with_unknown
 from driftwarden.scan.snapshots.values.undeclared_values import (

@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.compare.canonical.policy import is_policy
-from driftwarden.compare.rules.elements import get_element
-from driftwarden.compare.rules.name_rules import AWS_MANAGED_FIELDS
-from driftwarden.compare.rules.properties import PropertyContext, get_root_context
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.compare.values.string_rules import allows_version_prefix
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.unknown_values import has_unknown
+from driftwarden.properties.canonical.policy import is_policy
+from driftwarden.properties.rules.elements import get_element
+from driftwarden.properties.rules.name_rules import AWS_MANAGED_FIELDS
+from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.result import ResourceScanResult

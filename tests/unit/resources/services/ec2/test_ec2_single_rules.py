@@ -14,9 +14,9 @@ from driftwarden.core.model import (
     ResourceState,
     UnsupportedResource,
 )
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.api import read_resource
-from driftwarden.scan.read.quotas import RateLimiter
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from tests.support.resources.responses import ResourceReader, StubResponses
 
 GROUP = "sg-0123456789abcdef0"

@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from driftwarden.aws.clients import Clients
-from driftwarden.compare.rules.context import ComparisonContext
 from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Outcome, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResolvedStep
-from driftwarden.scan.read.access import ReadAccess
-from driftwarden.scan.read.quotas import RateLimiter
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings

@@ -9,10 +9,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.cloudtrail.event_history import EventHistoryError
 from driftwarden.core.difference import Difference
 from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.stacks import StateOrigin
-from driftwarden.scan.cloudtrail.event_history import EventHistoryError
 from driftwarden.scan.snapshots.side_effect_filter import SeparatedSideEffects, SideEffectFilter
 from driftwarden.scan.snapshots.storage.document import SideEffects
 from tests.support.scan.snapshots import NOW, TIMEOUT, Scan

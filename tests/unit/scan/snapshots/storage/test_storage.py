@@ -16,7 +16,6 @@ from driftwarden.core.model import Acceptance, NotComparedCause, UnreadableRow
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
-from driftwarden.reports.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
@@ -25,6 +24,7 @@ from driftwarden.scan.snapshots.storage.hash_key import HashKey
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
 from driftwarden.scan.snapshots.store import SnapshotStore
 from driftwarden.secrets.by_value.hashes import hash_secret
+from driftwarden.storage.keys import build_history_key, build_snapshot_backup_key, build_snapshot_key
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.scan.snapshots import QUEUE, REFERENCE, SHOP, TIMEOUT, Scan, build_finding

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from driftwarden.compare.rules.properties import get_root_context
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import UNKNOWN
+from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
 from driftwarden.scan.snapshots.values.undeclared_merge import UndeclaredMerger
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values

@@ -1,0 +1,471 @@
+"""Reads the writes to a finding's resource from CloudTrail, and passes them to `decide_author`.
+
+CloudTrail delivers records late. An author therefore keeps its `query` for as long as later scans must repeat
+the lookup, which can add a writer, confirm a PENDING author or withdraw a CONFIRMED one.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from functools import cached_property, partial
+from typing import Any, Final, NamedTuple
+
+from driftwarden.cloudtrail.attribution.confirmation import (
+    CERTAINTY_BY_EFFECT,
+    PropertyWrite,
+    Search,
+    build_pending_author,
+    decide_author,
+    rank_identities,
+)
+from driftwarden.cloudtrail.attribution.effects import Effect, find_effect, may_write
+from driftwarden.cloudtrail.attribution.events import WriteEvent, get_resource_names, parse_write_event
+from driftwarden.cloudtrail.attribution.operations import TrailRecord, get_field, is_invoked_by
+from driftwarden.cloudtrail.attribution.queries import build_query
+from driftwarden.cloudtrail.attribution.registrations import (
+    ResourceRevision,
+    find_revision,
+    get_preceding_revision,
+)
+from driftwarden.cloudtrail.attribution.written_values import get_declaration_or_empty
+from driftwarden.cloudtrail.event_history import (
+    EVENT_RETENTION,
+    MAX_PAGES,
+    EventHistory,
+    EventHistoryError,
+    LookupDeniedError,
+    LookupPostponedError,
+)
+from driftwarden.cloudtrail.record_cache import RecordFilter
+from driftwarden.core.findings import Finding
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.formatting.timestamps import (
+    format_optional_timestamp,
+    format_timestamp,
+    get_current_time,
+    has_elapsed,
+    is_before,
+    parse_optional_timestamp,
+    parse_timestamp,
+    shift_timestamp,
+)
+from driftwarden.core.model import PropertyPath, ResourceState, StackState
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.property_paths import get_value
+from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, Writer
+from driftwarden.findings.model.finding import EVENT_HISTORY_LAG, TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.value_hashes import hash_shown_value, identify_value
+from driftwarden.findings.tracking.revisions import MAX_HOLD
+
+_READ_LAG: Final = timedelta(minutes=2)
+"""A scan can miss a write that is this recent. SQS documents up to 60 seconds (SetQueueAttributes)."""
+_LONG_SEARCH_PAGES: Final = 15
+"""A search that can go back for months, such as that of a first scan, gives up early."""
+
+
+class _Subject(NamedTuple):
+    """A property of a resource. An empty path stands for the resource's deletion."""
+
+    logical_id: str
+    path: PropertyPath
+
+
+@dataclass(frozen=True, kw_only=True)
+class AuthorFinder:
+    """Looks up the authors of one scan's findings. Not thread-safe.
+
+    Attributes:
+        history: The finding history before the scan, with the authors that earlier scans found.
+        redact: Removes secrets from the fields of a CloudTrail record.
+        now: A time after all reads of the scan.
+        triggers: The change events that started the scan, by logical id. They never confirm an author.
+    """
+
+    state: StackState
+    events: EventHistory
+    history: FindingHistory
+    redact: Callable[[str], str]
+    now: datetime = field(default_factory=get_current_time)
+    triggers: Mapping[str, Sequence[WriteEvent]] = field(default_factory=dict)
+
+    def find(self, finding: Finding) -> Author:
+        """Return the author of a finding's live value or deletion. A failed request gives a pending one."""
+        subject = _Subject(finding.logical_id, finding.path)
+        tracked = self._find_tracked(finding)
+        if tracked is None or not _has_same_value(tracked, finding):
+            query = _describe(finding, self.history.get_read_time(finding.logical_id), self.now)
+            query = replace(query, skipped_after=self._find_release_before_gap(finding, tracked))
+            known = [*self._list_callers(subject, query), *self._list_late_writers(subject, tracked)]
+            return self._look_up(subject, self._include_unchecked(query, tracked), known, self.now)
+
+        author = tracked.attribution.author
+        if author is None:
+            seen_at = tracked.timeline.since
+            if tracked.suppression:
+                seen_at = tracked.timeline.last_seen  # Its `since` stays when the hidden value changes.
+            query = _describe(finding, tracked.attribution.edited_after, seen_at)
+            return self._look_up(subject, query, self._list_callers(subject, query), seen_at)
+        return self.refresh(finding.logical_id, finding.path, author, self.now)
+
+    def find_new(self, logical_id: str, path: PropertyPath, value: Any) -> Author:
+        """Return the author of a redacted value that the last scan of its resource did not show."""
+        subject = _Subject(logical_id, path)
+        after = self.history.get_read_time(logical_id)
+        query = build_query(path, value, None, after=after, seen_at=self.now)
+        return self._look_up(subject, query, self._list_callers(subject, query), self.now)
+
+    def refresh(self, logical_id: str, path: PropertyPath, author: Author, last_seen: datetime) -> Author:
+        """Repeat the lookup of an earlier scan, unless its result is final.
+
+        Args:
+            logical_id: The finding's resource.
+            path: The finding's path.
+            author: The earlier result.
+            last_seen: When a scan last showed the value. While the author is pending, anyone who wrote before
+                that counts as a writer, because a masked value can change unnoticed.
+        """
+        query = author.query
+        if query is None:
+            return author
+        subject = _Subject(logical_id, path)
+        if author.is_postponed:
+            last_seen = min(last_seen, _get_postponed_end(query))
+        if author.state is AuthorState.PENDING:
+            return self._look_up(subject, query, author.identities, last_seen)
+        try:
+            found = self._search(subject, query, author.identities, query.seen_at)
+        except EventHistoryError:
+            return author
+        # Only a late record of another identity withdraws a confirmation.
+        if author.confirmed_role and all(_is_role(writer, author.role) for writer in found.identities):
+            return replace(author, query=found.query)
+        return found
+
+    def _find_release_before_gap(self, finding: Finding, previous: TrackedFinding | None) -> datetime | None:
+        """Return the `AuthorQuery.skipped_after` of a new value, as when `web:8` replaces `web:6`."""
+        preceding = get_preceding_revision(finding.live)
+        if not preceding or preceding == finding.expected:
+            return None
+        if previous is None:
+            return parse_optional_timestamp(_get_deploy_time(self.state))
+        release = previous.attribution.who
+        if release is None or previous.live_hash == hash_shown_value(preceding):
+            return None
+        try:
+            return parse_timestamp(max(release.time, _get_deploy_time(self.state)))
+        except ValueError:  # The release's time is missing, or was masked.
+            return parse_optional_timestamp(_get_deploy_time(self.state))
+
+    def _list_callers(self, subject: _Subject, query: AuthorQuery) -> list[Writer]:
+        """Return the callers in the change events, which can arrive minutes before their records."""
+        start = max(_get_search_start(self.state, query.after), _get_deploy_time(self.state))
+        callers = []
+        for event in self.triggers.get(subject.logical_id, ()):
+            resource = self.state.records.get(subject.logical_id)
+            is_in_window = start <= event.time and not query.ends_before(event.time)
+            if resource and is_in_window and may_write(event.name, resource.resource_type, subject.path):
+                callers.append(replace(self._to_writer(event), is_from_change_event=True))
+        return callers
+
+    def _list_late_writers(self, subject: _Subject, previous: TrackedFinding | None) -> list[Writer]:
+        """Return who else wrote a replaced value, if that was not known when its author was confirmed."""
+        author = previous and previous.attribution.author
+        if not author or not author.confirmed_role:
+            return []
+        found = self.refresh(subject.logical_id, subject.path, author, self.now)
+        late = [writer for writer in found.identities if not _is_role(writer, author.role)]
+        return [replace(writer, is_earlier=True) for writer in late]
+
+    def _include_unchecked(self, query: AuthorQuery, previous: TrackedFinding | None) -> AuthorQuery:
+        """Extend a query to the time of the replaced value, if the search for late writers was postponed."""
+        author = previous and previous.attribution.author
+        if self.events.has_postponed and author and author.confirmed_role and author.query:
+            return replace(query, after=author.query.after)
+        return query
+
+    def _look_up(
+        self, subject: _Subject, query: AuthorQuery, known: Sequence[Writer], until: datetime
+    ) -> Author:
+        """Like `_search`, but a failed request gives a pending author with the `known` writers."""
+        try:
+            return self._search(subject, query, known, until)
+        except EventHistoryError as error:
+            search = Search(query=query, now=self.now, is_deletion=not subject.path)
+            author = build_pending_author(rank_identities(known), f"the {error}", search)
+            if isinstance(error, LookupDeniedError):
+                return replace(author, lookup_error="denied")
+            if isinstance(error, LookupPostponedError):
+                return replace(author, lookup_error="postponed")
+            return replace(author, lookup_error="failed")
+
+    def _search(
+        self, subject: _Subject, query: AuthorQuery, known: Sequence[Writer], until: datetime
+    ) -> Author:
+        """Return the author that event history shows. A `known` writer stays until its record is read.
+
+        Raises:
+            EventHistoryError: A request failed.
+        """
+        if subject.logical_id not in self.state.records:
+            doubt = "the resource has left the stack"
+            return Author(state=AuthorState.UNCONFIRMED, identities=tuple(known), doubt=doubt)
+        # To save requests, first skip the time since the fleet's last run, which may have seen the write.
+        if not known and not has_elapsed(query.seen_at, self.now, EVENT_HISTORY_LAG):
+            author = self._read_author(subject, query, known, until, skips_latest=True)
+            if any(writer.certainty == "exact" for writer in author.writers):
+                return author
+        return self._read_author(subject, query, known, until, skips_latest=False)
+
+    def _read_author(
+        self,
+        subject: _Subject,
+        query: AuthorQuery,
+        known: Sequence[Writer],
+        until: datetime,
+        *,
+        skips_latest: bool,
+    ) -> Author:
+        resource = self.state.records[subject.logical_id]
+        declaration = get_declaration_or_empty(resource.resource_type)
+        list_writes = partial(
+            self.events.list_writes,
+            resource.resource_type,
+            self.state.ref.region,
+            (_get_search_start(self.state, query.after), _get_search_end(until)),
+            names=get_resource_names(resource.physical_id),
+            max_pages=_get_page_limit(query),
+            skips_latest=skips_latest,
+            can_postpone=True,
+        )
+        trail_records, is_complete = list_writes(only=RecordFilter(resource, list(map(_get_event_id, known))))
+
+        effects = []
+        revision = None
+        for trail_record in trail_records:
+            effect = find_effect(trail_record, resource, subject.path, query)
+            if effect is Effect.SAME_VALUE:
+                revision = revision or find_revision(trail_record, declaration, subject.path)
+            if effect is not Effect.UNRELATED:
+                effects.append((trail_record, effect))
+        if revision:
+            trail_records, _ = list_writes()  # A registration does not name the resource.
+            registrations, has_registration = self._list_registrations(
+                resource, revision, trail_records, query
+            )
+            effects += [(trail_record, Effect.INDIRECT) for trail_record in registrations]
+            is_complete = is_complete and has_registration
+
+        # A possible write is rated again, because a record that shows the value rules it out.
+        possible = [trail_record for trail_record, effect in effects if effect is Effect.POSSIBLE]
+        known = [
+            writer
+            for writer in known
+            if not any(_is_write_of(writer, trail_record) for trail_record in possible)
+        ]
+        writes = _list_unlogged_writes(known, trail_records, query)
+        for trail_record, effect in effects:
+            # The stack's own deploy is no writer, unless it wrote exactly this value.
+            if effect is Effect.SAME_VALUE or not self._is_deploy(trail_record, resource, subject.path):
+                event = parse_write_event(trail_record)
+                # A malformed record has no time, so it may be the last one.
+                writes.append(
+                    PropertyWrite(event.time or format_timestamp(until), self._to_writer(event), effect)
+                )
+        search = Search(
+            query=query,
+            now=self.now,
+            is_complete=is_complete,
+            is_new=self._is_new(query),
+            is_deletion=not subject.path,
+        )
+        return decide_author(writes, search)
+
+    def _list_registrations(
+        self,
+        resource: ResourceState,
+        revision: ResourceRevision,
+        trail_records: Sequence[TrailRecord],
+        query: AuthorQuery,
+    ) -> tuple[list[TrailRecord], bool]:
+        """Return the records that may have chosen the content of a revision, and whether none is missing."""
+        registrations = revision.list_earlier_registrations(
+            self._list_unreleased(resource, trail_records, query)
+        )
+        own = revision.find_registration(trail_records)
+        is_complete = True
+        if own is None and revision.is_implicit:
+            # No scan shows a revision that nothing runs yet, so it can be older than the last scan.
+            older, is_complete = self.events.list_writes(
+                resource.resource_type,
+                self.state.ref.region,
+                (format_timestamp(query.seen_at - EVENT_RETENTION), _get_search_end(query.seen_at)),
+                names=[revision.name],
+                max_pages=_LONG_SEARCH_PAGES,
+                can_postpone=True,
+            )
+            own = revision.find_registration(older)
+        if own is None:
+            return registrations, is_complete
+        return [own, *registrations], True
+
+    def _list_unreleased(
+        self, resource: ResourceState, trail_records: Sequence[TrailRecord], query: AuthorQuery
+    ) -> list[TrailRecord]:
+        """Return the records that can have registered a revision which no scan has shown."""
+        start = format_optional_timestamp(query.after)
+        if query.skipped_after and is_before(query.skipped_after, query.after):
+            start = format_timestamp(query.skipped_after)
+            # A skipped revision is common, so an unfinished search does not put the author in doubt.
+            trail_records, _ = self.events.list_writes(
+                resource.resource_type,
+                self.state.ref.region,
+                (start, _get_search_end(query.seen_at)),
+                max_pages=_LONG_SEARCH_PAGES,
+                can_postpone=True,
+            )
+        return [
+            trail_record for trail_record in trail_records if get_field(trail_record, "eventTime") > start
+        ]
+
+    def _is_deploy(self, trail_record: TrailRecord, resource: ResourceState, path: PropertyPath) -> bool:
+        """Return whether a write is part of the stack's last deploy, or of one before it."""
+        if get_field(trail_record, "eventTime") > _get_deploy_time(self.state):
+            return False
+        if is_invoked_by(trail_record, "cloudformation"):
+            return True
+        if self.state.ref.source is not SourceKind.CDKD:
+            return False
+        # cdkd deploys with ordinary API calls, so only the declared value sets them apart.
+        declared = build_query(path, get_value(resource.properties, path), None, after=None, seen_at=self.now)
+        return find_effect(trail_record, resource, path, declared) is Effect.SAME_VALUE
+
+    def _is_new(self, query: AuthorQuery) -> bool:
+        """Return whether the search reaches a time without the value. An update of a stack can keep drift."""
+        start = query.after
+        if not start and self.state.origin.is_first_deployment:
+            start = parse_optional_timestamp(_get_deploy_time(self.state))
+        return start is not None and not has_elapsed(start, self.now, EVENT_RETENTION)
+
+    def _to_writer(self, event: WriteEvent) -> Writer:
+        return event.to_writer(self.events.clients.account_id, self.redact)
+
+    def _find_tracked(self, finding: Finding) -> TrackedFinding | None:
+        """Return the stored finding that this one continues, which can have had another path."""
+        evidence = finding.evidence
+        if evidence and evidence.is_unchanged and evidence.previous_key in self._tracked_by_key:
+            return self._tracked_by_key[evidence.previous_key]
+        return self._tracked.get((finding.logical_id, format_path(finding.path)))
+
+    @cached_property
+    def _tracked_by_key(self) -> dict[str, TrackedFinding]:
+        return {finding.key: finding for finding in self._tracked.values()}
+
+    @cached_property
+    def _tracked(self) -> dict[tuple[str, str], TrackedFinding]:
+        findings = (*self.history.suppressed, *self.history.open_findings)
+        return {(finding.logical_id, finding.path): finding for finding in findings}
+
+
+def _describe(finding: Finding, after: datetime | None, seen_at: datetime) -> AuthorQuery:
+    return build_query(
+        remove_target(finding.path), finding.live, finding.expected, after=after, seen_at=seen_at
+    )
+
+
+def _is_role(writer: Writer, role: str) -> bool:
+    return writer.is_tool and writer.role == role
+
+
+def _list_unlogged_writes(
+    known: Sequence[Writer], trail_records: Sequence[TrailRecord], query: AuthorQuery
+) -> list[PropertyWrite]:
+    """Return the writes of the `known` writers that no record can rate again."""
+    effects = {certainty: effect for effect, certainty in CERTAINTY_BY_EFFECT.items()}
+    writes = []
+    for writer in known:
+        if writer.is_earlier:
+            writes.append(PropertyWrite(writer.time, writer, Effect.INDIRECT))
+        elif not any(_is_write_of(writer, trail_record) for trail_record in trail_records):
+            # The last scan has not seen this write, even if it is shortly before that scan.
+            writes.append(PropertyWrite(format_timestamp(query.seen_at), writer, effects[writer.certainty]))
+    return writes
+
+
+def _get_event_id(writer: Writer) -> str:
+    return writer.url.rpartition("/")[2]
+
+
+def _is_write_of(writer: Writer, trail_record: TrailRecord) -> bool:
+    return trail_record.get("eventTime") == writer.time and writer.url.endswith(
+        "/" + get_field(trail_record, "eventID")
+    )
+
+
+def _has_same_value(tracked: TrackedFinding, finding: Finding) -> bool:
+    if finding.evidence and finding.evidence.has_new_hash:
+        return False
+    if finding.evidence and finding.evidence.previous_key == tracked.key and finding.evidence.is_unchanged:
+        return True
+    return tracked.live_hash == identify_value(finding)
+
+
+class AuthorCache:
+    """Provides `ScanSettings.find_author`, with one `AuthorFinder` for each scanned state. Thread-safe.
+
+    Args:
+        create_finder: Called when a rule first needs an author, which is after the stack was read.
+    """
+
+    def __init__(self, create_finder: Callable[[StackState], AuthorFinder]) -> None:
+        self._create_finder = create_finder
+        self._finders: dict[StackRef, AuthorFinder] = {}
+        self._lock = threading.Lock()
+
+    def find(self, state: StackState, finding: Finding) -> Author:
+        """See `AuthorFinder.find`."""
+        with self._lock:
+            finder = self._finders.get(state.ref)
+            if finder is None or finder.state is not state:
+                finder = self._create_finder(state)
+                self._finders[state.ref] = finder
+            return finder.find(finding)
+
+
+def _get_page_limit(query: AuthorQuery) -> int:
+    if query.after:
+        return MAX_PAGES
+    return _LONG_SEARCH_PAGES
+
+
+def _get_postponed_end(query: AuthorQuery) -> datetime:
+    """Return up to when a postponed lookup reads. A window that grew with the delay could exceed the budget.
+
+    A masked value can change unnoticed, so its window has the time for which any lookup can stay pending.
+    """
+    if query.scalar_hashes or query.is_removed:
+        return query.seen_at
+    return query.seen_at + MAX_HOLD
+
+
+def _get_search_end(last: datetime) -> str:
+    """Return the end of a window that includes `last`."""
+    return shift_timestamp(format_timestamp(last))
+
+
+def _get_deploy_time(state: StackState) -> str:
+    """Return when a stack was last deployed (ISO 8601), or "" if that is unknown."""
+    if not state.origin.last_modified:
+        return ""
+    return shift_timestamp(state.origin.last_modified, timedelta(0))
+
+
+def _get_search_start(state: StackState, since: datetime | None) -> str:
+    """Return the earliest time of an edit that the scan at `since` did not show. None means no such scan."""
+    if since:
+        return format_timestamp(since - _READ_LAG)
+    return _get_deploy_time(state)

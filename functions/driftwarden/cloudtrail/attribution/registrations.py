@@ -1,0 +1,83 @@
+"""Finds who created the revision that a value names, such as an ECS task definition.
+
+A request that selects a revision does not show what it contains. Whoever registered it chose that. Deploy
+scripts also copy a family's latest revision, so whoever registered an earlier one may have chosen a part.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from driftwarden.cloudtrail.attribution.operations import TrailRecord, get_field, get_operation_name
+from driftwarden.cloudtrail.attribution.written_values import find_written_value
+from driftwarden.core.model import PropertyPath
+from driftwarden.resources.spec.types import ResourceType
+
+_REVISION: Final = re.compile(r"(?:.*/)?(?P<family>[^/:]+):(?P<number>\d{1,10})")
+
+
+class ResourceRevision(NamedTuple):
+    """A revision that a request selected.
+
+    Attributes:
+        name: Its ARN, or `FAMILY:NUMBER`.
+        is_implicit: The request named only the family, so its caller did not choose the revision.
+        registered_by: See `LoggedValue`.
+    """
+
+    name: str
+    is_implicit: bool
+    registered_by: tuple[str, str]
+
+    def find_registration(self, trail_records: Iterable[TrailRecord]) -> TrailRecord | None:
+        """Return the record that created this revision."""
+        own = _parse_revision(self.name)
+        return next(
+            (trail_record for trail_record in trail_records if self._read_revision(trail_record) == own), None
+        )
+
+    def list_earlier_registrations(self, trail_records: Iterable[TrailRecord]) -> list[TrailRecord]:
+        """Return the records that created earlier revisions of the same family."""
+        own_family, own_number = _parse_revision(self.name)
+        earlier = []
+        for trail_record in trail_records:
+            family, number = self._read_revision(trail_record)
+            if family == own_family and number < own_number:
+                earlier.append(trail_record)
+        return earlier
+
+    def _read_revision(self, trail_record: TrailRecord) -> tuple[str, int]:
+        operation, field = self.registered_by
+        if get_operation_name(trail_record) != operation:
+            return "", 0
+        return _parse_revision(get_field(trail_record, *field.split(".")))
+
+
+def find_revision(
+    trail_record: TrailRecord, declaration: ResourceType, path: PropertyPath
+) -> ResourceRevision | None:
+    """Return the revision to which a record sets the property at `path`, if that property names one."""
+    for logged in declaration.logged_values:
+        if logged.registered_by and path == tuple(logged.path.split(".")):
+            name = str(find_written_value(trail_record, declaration, path))
+            requested = get_field(trail_record, *logged.field.split("."))
+            if _REVISION.fullmatch(name):
+                return ResourceRevision(name, not _REVISION.fullmatch(requested), logged.registered_by)
+    return None
+
+
+def get_preceding_revision(value: object) -> str:
+    """Return `web:6` for `web:7`, also in an ARN. The result is "" for a first revision or another value."""
+    _, number = _parse_revision(str(value))
+    if number <= 1:
+        return ""
+    return f"{str(value).rpartition(':')[0]}:{number - 1}"
+
+
+def _parse_revision(name: str) -> tuple[str, int]:
+    """Return the family and the number of a revision, or `("", 0)`."""
+    if match := _REVISION.fullmatch(name):
+        return match["family"], int(match["number"])
+    return "", 0

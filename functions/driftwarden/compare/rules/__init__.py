@@ -1,8 +1,0 @@
-"""Looks up the rules and the context with which a property is compared.
-
-Start at `properties.py`. `explain.py` records which rule accepted a value.
-"""
-
-from driftwarden.compare.rules.properties import get_root_context
-
-__all__ = ["get_root_context"]  # Only for scripts outside this repository.

@@ -1,0 +1,58 @@
+"""Finds the deployed scanner of a stack, and invokes it."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import Any
+
+from driftwarden.core.errors import DriftwardenError, StackNotWatched
+from driftwarden.core.stack_query import StackQuery
+from driftwarden.core.stacks import StackId
+from driftwarden.deployment.lookup import Deployment, StackScanTarget, translate_aws_errors
+from driftwarden.deployment.watched import WatchedStacks
+from driftwarden.fleet.discovery.inventory import build_scan_request
+
+
+@dataclass(frozen=True, slots=True)
+class StackScanner:
+    """The Lambda function that scans a stack, and the event for a full scan."""
+
+    arn: str
+    event: dict[str, Any]
+
+
+def find_stack_scanner(watched: WatchedStacks, stack: StackId) -> StackScanner:
+    """Return the scanner of a listed stack, of a stack nested in one, or of a stack that a fleet found.
+
+    Raises:
+        StackNotWatched: The message says why.
+        PublishError: A fleet's inventory could not be read.
+    """
+    target = watched.find_target(stack)
+    if target is None:
+        reasons = " ".join(watched.explain_unwatched(StackQuery.from_stack(stack)))
+        raise StackNotWatched(f"{stack.description} is not watched. {reasons}")
+    if isinstance(target, StackScanTarget):
+        return StackScanner(target.manual_arn, {"stack": stack.name, "region": stack.region})
+    return StackScanner(target.scanner_arn, build_scan_request(target.name, stack))
+
+
+def invoke_scanner(deployment: Deployment, scanner: StackScanner) -> dict[str, Any]:
+    """Invoke a scanner, wait for it, and return its response.
+
+    Raises:
+        DriftwardenError: The request or the scan failed.
+    """
+    with translate_aws_errors("run the scan"):
+        response = deployment.clients.long_running_lambda_client().invoke(
+            FunctionName=scanner.arn, Payload=json.dumps(scanner.event).encode()
+        )
+        body: dict[str, Any] = json.loads(response["Payload"].read())
+    if response.get("FunctionError"):
+        raise DriftwardenError(
+            f"The scan failed: {body.get('errorMessage', 'see the log of its Lambda function')}"
+        )
+    if "failed" in body:
+        raise DriftwardenError(f"The scan failed: {body['failed']}")
+    return body

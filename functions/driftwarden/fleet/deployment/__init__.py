@@ -1,4 +1,0 @@
-"""Finds a deployment, its scanners and their results for the commands.
-
-Start at `lookup.py`.
-"""

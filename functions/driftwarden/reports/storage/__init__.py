@@ -1,1 +1,0 @@
-"""Report storage in S3 or a local directory."""

@@ -1,0 +1,67 @@
+"""Severity of deleted resources by type."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
+from driftwarden.severity.exposure import PolicyEdit
+from driftwarden.severity.grants import classify_policies
+from driftwarden.severity.rule import build_severity, matches_types
+from driftwarden.severity.values import is_masked
+
+_POLICY_TYPES: Final = (
+    "IAM::Policy IAM::RolePolicy IAM::UserPolicy IAM::GroupPolicy S3::BucketPolicy S?S::*Policy"
+)
+"""Types without which nothing is allowed that was not before, unless they have a Deny statement."""
+_REVOKED: Final = build_severity(
+    "G3", SeverityLevel.MEDIUM, Wording(title="a grant was deleted", consequence="its clients may fail")
+)
+_POLICY_REVOKED: Final = replace(_REVOKED, rule="A-DENY")
+_TRAIL: Final = build_severity("L-TRAIL", SeverityLevel.CRITICAL, "API activity is no longer logged")
+DELETION_RULES: Final = {
+    "CloudTrail::Trail": replace(_TRAIL, controls=("CloudTrail.1",)),
+    "CloudTrail::EventDataStore": _TRAIL,
+    "Config::ConfigurationRecorder Detective::Graph Macie::Session SecurityHub::Hub*": build_severity(
+        "L-DETECT", SeverityLevel.CRITICAL, "a security service is disabled"
+    ),
+    "GuardDuty::Detector": build_severity(
+        "L-GD", SeverityLevel.CRITICAL, "threat detection is disabled", "GuardDuty.1"
+    ),
+    "KMS::Key": build_severity(
+        "E-KMS-DEL", SeverityLevel.CRITICAL, "data encrypted with this key becomes unreadable", "KMS.3"
+    ),
+    "Backup::*BackupVault": build_severity("D-VAULT", SeverityLevel.CRITICAL, "the backup vault was deleted"),
+    "SecretsManager::Secret": build_severity("D-SECRET", SeverityLevel.CRITICAL, "the secret was deleted"),
+    "WAFv2::*": build_severity("P-WAF-OFF", SeverityLevel.HIGH, "WAF protection was removed"),
+    "CloudWatch::*Alarm": build_severity(
+        "L-ALARM-OFF", SeverityLevel.HIGH, "the alarm no longer sends notifications"
+    ),
+    "Backup::* DLM::LifecyclePolicy": build_severity(
+        "D-PLAN", SeverityLevel.HIGH, "backups are no longer created"
+    ),
+    "*::*Policy": build_severity(
+        "A-DENY", SeverityLevel.HIGH, "what the policy allows or denies no longer applies"
+    ),
+    "EC2::NetworkAclEntry": build_severity("P-NACL", SeverityLevel.HIGH, "traffic it denied may be allowed"),
+    "EC2::Route": build_severity("P-ROUTE-GONE", SeverityLevel.MEDIUM, "the destination may be unreachable"),
+    "EC2::SecurityGroup*gress Lambda::*Permission": _REVOKED,
+    "*::Alias": build_severity(
+        "G3", SeverityLevel.MEDIUM, Wording(consequence="the alias no longer resolves")
+    ),
+    "Logs::LogStream": build_severity("G3", SeverityLevel.MEDIUM, "the log stream was deleted"),
+    "*": build_severity("G3", SeverityLevel.HIGH, "the resource was deleted"),
+}
+"""By type patterns. The first match applies."""
+
+
+def classify_deletion(resource_type: str, declared: Properties | None = None) -> Severity:
+    """Return the severity of deleting a resource of this type. `declared` are its properties, if known."""
+    if matches_types(resource_type, _POLICY_TYPES) and not is_masked(declared):
+        # Rate the removal of all statements. It is low if the policy only granted access.
+        lost = classify_policies(PolicyEdit(resource_type, declared, ABSENT, {}))
+        if lost and all(item.level is SeverityLevel.LOW for item in lost):
+            return _POLICY_REVOKED
+    return next(severity for types, severity in DELETION_RULES.items() if matches_types(resource_type, types))

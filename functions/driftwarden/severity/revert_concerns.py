@@ -1,0 +1,176 @@
+"""Decide whether a revert could undo containment, such as a closed port or a disabled key.
+
+The revert's write is the reverse of the edit, and is rated as if it were drift. Policies and traffic rules
+are rated by the access that they change. Other values are checked one by one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Final
+
+from driftwarden.core.difference import Difference
+from driftwarden.core.findings import Finding, Kind
+from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.pairing import ListIndex
+from driftwarden.core.policy_copies import remove_target
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.unknown_values import has_masked
+from driftwarden.properties.rules.elements import get_property, has_elements
+from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.severity.access_changes import classify_access_change
+from driftwarden.severity.concerns import (
+    ACCESS_RULE,
+    UNKNOWN_EFFECT,
+    Concern,
+    ConcernKind,
+    Mark,
+    build_concern,
+)
+from driftwarden.severity.leaf_changes import split_change, split_document
+from driftwarden.severity.leaf_concerns import find_leaf_concern
+from driftwarden.severity.policies import extract_statements, is_allow
+from driftwarden.severity.policy_scope import find_uncovered
+from driftwarden.severity.preparation import fill_default, prepare_change
+from driftwarden.severity.values import is_unset
+
+_CUSTOMER_POLICY: Final = re.compile(r"arn:[\w-]+:iam::\d+:policy/")
+_PROTECTION_RULE: Final = re.compile(r"[DEL]-|G-(?:CONTROL|LOG|PROTECT)|ADD-PUBLIC")
+"""Ids of the rules about backups, encryption, logging and other protections."""
+
+
+def is_plain_weakening(finding: Finding) -> bool:
+    """Return whether an edit opened access or removed a protection, and cannot also be containment.
+
+    For example, turning off versioning is such an edit. Disabling a key or replacing a role is not.
+    """
+    severity = finding.severity
+    is_stricter = (severity.built_in_level or severity.level) is SeverityLevel.LOW
+    if is_stricter or severity.is_leaked_key or finding.is_masked or not finding.path:
+        return False
+    if not (ACCESS_RULE.match(severity.rule) or _PROTECTION_RULE.match(severity.rule)):
+        return False
+    if _has_unseen_denials(finding):
+        return False
+    if finding.kind is Kind.ADDITION and not extract_statements(finding.live):
+        return severity.rule == "ADD-PUBLIC"
+    return not any(_iter_own_concerns(finding))
+
+
+def may_be_containment(finding: Finding) -> bool:
+    """Return whether to undo a finding may reopen access, restart something or overwrite a secret.
+
+    Unlike `is_plain_weakening`, it does not count an unknown effect, such as that of a function's handler.
+    """
+    if is_plain_weakening(finding):
+        return False
+    has_secret = finding.severity.is_leaked_key or finding.is_masked or has_masked(finding.expected)
+    if has_secret:
+        return True
+    # A finding does not show what a whole resource allows or denies.
+    if not finding.path or finding.kind is Kind.ADDITION or _has_unseen_denials(finding):
+        return True
+    concerns = [item for item in _iter_own_concerns(finding) if item.kind is not ConcernKind.UNKNOWN]
+    if finding.severity.is_stricter:
+        # To undo a longer retention has a known cost, of which the plan warns. It lets nobody in.
+        return any(concern.mark or concern.kind is ConcernKind.GUESS for concern in concerns)
+    return bool(concerns)
+
+
+def _has_unseen_denials(finding: Finding) -> bool:
+    """A finding does not show whether a customer managed policy denies access."""
+    return bool(_CUSTOMER_POLICY.match(str(finding.live)))
+
+
+def _iter_own_concerns(finding: Finding) -> Iterator[Concern]:
+    """Yield the concerns about a finding's revert, without the rest of its resource."""
+    path = remove_target(finding.path)
+    edit = Difference(path=path, kind=finding.kind, expected=finding.expected, live=finding.live)
+    if has_elements(get_property(finding.resource_type, path[:-1])):
+        before = [value for value in [edit.expected] if value is not ABSENT]
+        after = [value for value in [edit.live] if value is not ABSENT]
+        edit = replace(edit, parent=Difference(path=path[:-1], expected=before, live=after))
+    return iter_concerns(edit, finding.resource_type, {})
+
+
+def iter_concerns(edit: Difference, resource_type: str, live: Properties) -> Iterator[Concern]:
+    """Yield the concerns about writing `edit.expected` to a resource that has the properties `live`."""
+    write = prepare_change(_reverse(_drop_other_additions(edit)), resource_type)
+    severities = classify_access_change(write, resource_type, live)
+    if severities is None:
+        yield from _check_leaves(write, resource_type)
+        return
+    yield from (build_concern(item) for item in severities if item.level is not SeverityLevel.LOW)
+    # A REST API without a policy admits every caller, and an absent list of rules can mean AWS's default.
+    is_open = resource_type == "AWS::ApiGateway::RestApi" and not extract_statements(write.live)
+    if is_open or (is_unset(edit.expected) and is_unset(edit.live)):
+        yield UNKNOWN_EFFECT
+    # Removing the narrower of two elements, while the wider one is left out, would leave neither.
+    if edit.expected is ABSENT and _is_narrower_replacement(edit, resource_type, live):
+        yield Concern("the live value may be the narrower replacement of a declared value")
+    # An intruder's wide statement can hide that a declared one was narrowed.
+    if _widens_narrowed_statement(write):
+        yield Concern("the revert widens a statement that was narrowed", Mark.REOPENS_ACCESS)
+
+
+def _check_leaves(write: Difference, resource_type: str) -> Iterator[Concern]:
+    # Removing an undeclared value restores its default.
+    edit = fill_default(_reverse(write), resource_type)
+    for leaf in split_change(_reverse(edit)):
+        for part in split_document(leaf) or [leaf]:
+            if concern := find_leaf_concern(part, resource_type):
+                yield concern
+
+
+def _widens_narrowed_statement(write: Difference) -> bool:
+    """Return whether a write allows more than the live policy does without its added grants."""
+    current = list(filter(is_allow, extract_statements(write.expected)))
+    restored = list(filter(is_allow, extract_statements(write.live)))
+    unchanged = ListIndex(restored)
+    without_additions = [
+        item for item in current if item in unchanged or not find_uncovered([item], restored)
+    ]
+    if without_additions == current:
+        return False
+    has_edited_statement = any(item not in unchanged for item in without_additions)
+    return has_edited_statement and bool(find_uncovered(restored, without_additions))
+
+
+def _drop_other_additions(edit: Difference) -> Difference:
+    """Keep an intruder's wide rule from making a closed one look harmless.
+
+    If only one added element differs in one field, such as its address range, it is the same element after
+    an edit.
+    """
+    whole = edit.parent
+    if not (whole and isinstance(whole.live, list)):
+        return edit
+    known = ListIndex([edit.live, *list_or_empty(whole.expected)])
+    edited = [item for item in whole.live if item not in known and _differs_in_one_field(item, edit.expected)]
+    kept = [item for item in whole.live if item in known or edited == [item]]
+    return replace(edit, parent=replace(whole, live=kept))
+
+
+def _differs_in_one_field(first: object, second: object) -> bool:
+    if not (isinstance(first, Mapping) and isinstance(second, Mapping)):
+        return False
+    changed = {name for name in {*first, *second} if first.get(name) != second.get(name)} - {"Description"}
+    return len(changed) <= 1 and "PolicyName" not in changed
+
+
+def _is_narrower_replacement(edit: Difference, resource_type: str, live: Properties) -> bool:
+    whole = edit.parent or edit
+    live_elements = ListIndex(list_or_empty(whole.live))
+    if all(item in live_elements for item in list_or_empty(whole.expected)):
+        return False
+    severities = classify_access_change(prepare_change(edit, resource_type), resource_type, live) or ()
+    return all(item.level is SeverityLevel.LOW for item in severities)
+
+
+def _reverse(change: Difference) -> Difference:
+    parent = None
+    if change.parent:
+        parent = _reverse(change.parent)
+    return replace(change, expected=change.live, live=change.expected, parent=parent)

@@ -1,0 +1,247 @@
+"""Classify changes to security group rules and network ACL entries by the traffic that they allow."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import takewhile
+from operator import eq
+from typing import Any, Final
+
+from driftwarden.core.severity import Severity, SeverityLevel, Wording
+from driftwarden.severity.rule import build_severity, build_stricter_severity
+from driftwarden.severity.values import is_masked, is_narrower, is_public_range, parse_number
+
+_ADMIN_PORTS: Final = (22, 3389)
+# From Security Hub control EC2.19. _EXTRA_RISKY_PORTS adds similar ports that the control omits.
+_RISKY_PORTS: Final = (
+    *(20, 21, 23, 25, 110, 135, 143, 445, 1433, 1434, 3000, 3306, 4333, 5000, 5432, 5500, 5601),
+    *(8080, 8088, 8888, 9200, 9300),
+)
+_EXTRA_RISKY_PORTS: Final = (
+    *(1521, 1522, 2483, 2484, 5439, 5984, 6379, 8182, 11211, 27017, 27018),  # Databases
+    *(7000, 7001, 7199, 9042, 9160),  # Cassandra
+    *(161, 2375, 2376, 2379, 4505, 4506, 5900, 5985, 5986, 6443, 10250),  # Remote administration
+    *(88, 389, 464, 636, 749, 750),  # Kerberos and LDAP
+    *(137, 138, 139, 2049, 2181, 8020, 9092, 50070),  # File systems and brokers
+)
+_WEB_PORTS: Final = (80, 443)
+_WIDER_EGRESS: Final = build_severity("P-SG-OUT", SeverityLevel.MEDIUM, "more outbound traffic is allowed")
+_WIDER_INGRESS: Final = build_severity("P-SG-WIDE", SeverityLevel.HIGH, "more inbound traffic is allowed")
+_ADMIN_PORT: Final = build_severity(
+    "P-SG-ADMIN",
+    SeverityLevel.CRITICAL,
+    Wording(title="an admin port is open to the internet", published="admin port open to the internet"),
+    "EC2.13 EC2.14 EC2.53 EC2.54 CIS-5.3 CIS-5.4",
+)
+_RISKY_PORT: Final = build_severity(
+    "P-SG-RISK",
+    SeverityLevel.CRITICAL,
+    Wording(
+        title="a high-risk port is open to the internet", published="high-risk port open to the internet"
+    ),
+    "EC2.19",
+)
+_WEB_PORT: Final = build_severity(
+    "P-SG-WEB",
+    SeverityLevel.HIGH,
+    Wording(title="a web port is open to the internet", published="service reachable from the internet"),
+)
+_SECOND_WEB_PORT: Final = replace(_WEB_PORT, level=SeverityLevel.MEDIUM)
+_OTHER_PORT: Final = build_severity(
+    "P-SG-OTHER",
+    SeverityLevel.HIGH,
+    Wording(title="a port is open to the internet", published="port open to the internet"),
+    "EC2.18",
+)
+_WIDER_ACL: Final = build_severity(
+    "P-NACL", SeverityLevel.HIGH, "the network ACL may allow more traffic", "EC2.21 CIS-5.2"
+)
+_METADATA: Final = build_severity("C-TEXT", SeverityLevel.LOW, Wording(published="metadata only"))
+_NO_NEW_TRAFFIC: Final = build_severity(
+    "C-TEXT", SeverityLevel.LOW, Wording(published="allows no traffic that the template does not")
+)
+_NARROWER: Final = build_stricter_severity("P-SG-WIDE", SeverityLevel.LOW, "may block clients")
+_NARROWER_ACL: Final = replace(_NARROWER, rule=_WIDER_ACL.rule)
+_MAX_PORT: Final = 65535
+_ALL_PROTOCOLS: Final = "-1"
+_PEER_FIELDS: Final = (
+    "SourceSecurityGroupId",
+    "SourceSecurityGroupName",
+    "SourcePrefixListId",
+    "DestinationSecurityGroupId",
+    "DestinationPrefixListId",
+)
+_METADATA_FIELDS: Final = frozenset({"Description", "SourceSecurityGroupOwnerId"})
+
+
+@dataclass(frozen=True)
+class TrafficRule:
+    """A security group rule: protocol, port range and peer (CIDR, security group or prefix list)."""
+
+    protocol: str
+    from_port: float
+    to_port: float
+    peer: str
+    has_masked_port: bool
+
+    @classmethod
+    def from_properties(cls, rule: Mapping[str, Any]) -> TrafficRule:
+        protocol = str(rule.get("IpProtocol", _ALL_PROTOCOLS)).lower()
+        if protocol == "all":
+            protocol = _ALL_PROTOCOLS
+
+        first = parse_number(rule.get("FromPort"))
+        last = parse_number(rule.get("ToPort"))
+        if protocol == _ALL_PROTOCOLS or first is None or first < 0:
+            first = 0
+            last = _MAX_PORT
+        elif last is None:
+            last = _MAX_PORT
+
+        peer = next((str(rule[key]) for key in ("CidrIp", "CidrIpv6", *_PEER_FIELDS) if rule.get(key)), "")
+        return cls(
+            protocol=protocol,
+            from_port=first,
+            to_port=last,
+            peer=peer,
+            has_masked_port=is_masked(rule.get("FromPort")) or is_masked(rule.get("ToPort")),
+        )
+
+    @property
+    def is_public(self) -> bool:
+        return is_public_range(self.peer)
+
+    @property
+    def allows_all_ports(self) -> bool:
+        return self.protocol == _ALL_PROTOCOLS or (self.from_port <= 1 and self.to_port >= _MAX_PORT)
+
+    def includes_any_port(self, ports: Iterable[int]) -> bool:
+        return any(self.from_port <= port <= self.to_port for port in ports)
+
+    def covers(self, other: TrafficRule) -> bool:
+        """Return whether this rule allows all traffic that `other` allows."""
+        if self.has_masked_port:
+            return self == other
+        return (
+            self.protocol in (_ALL_PROTOCOLS, other.protocol)
+            and self.from_port <= other.from_port
+            and self.to_port >= other.to_port
+            and self._covers_peer(other)
+        )
+
+    def _covers_peer(self, other: TrafficRule) -> bool:
+        # `0.0.0.0/0` also covers security groups and prefix lists, but not an IPv6 range (`::/0`).
+        is_any_peer = self.peer == "0.0.0.0/0" and ":" not in other.peer and not is_masked(other.peer)
+        return is_any_peer or self.peer == other.peer or is_narrower(self.peer, other.peer)
+
+
+def classify_ingress(before: Any, after: Any) -> list[Severity]:
+    """Classify the differences between recorded and live ingress rules."""
+    old_rules, new_rules = _parse_versions(before, after)
+    severities = [_classify_added_ingress(rule, old_rules) for rule in _find_added(old_rules, new_rules)]
+    return severities or _classify_not_widened(old_rules, new_rules)
+
+
+def classify_egress(before: Any, after: Any) -> list[Severity]:
+    """Classify the differences between recorded and live egress rules."""
+    old_rules, new_rules = _parse_versions(before, after)
+    if _find_added(old_rules, new_rules):
+        return [_WIDER_EGRESS]
+    return _classify_not_widened(old_rules, new_rules)
+
+
+def is_widened_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+    """Return whether a live rule is a declared one with either a wider peer or more ports.
+
+    A rule that is wider in both covers rules that have nothing to do with it.
+    """
+    if sum(bool(declared.get(name)) for name in ("CidrIp", "CidrIpv6", *_PEER_FIELDS)) > 1:
+        return False  # cdkd creates a rule for each peer.
+    old = TrafficRule.from_properties(declared)
+    new = TrafficRule.from_properties(live)
+    return new.covers(old) and (new.peer == old.peer or replace(new, peer=old.peer) == old)
+
+
+def classify_acl_entry(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[Severity]:
+    """Classify a change to a network ACL entry. An entry that denies traffic is stricter if it is wider."""
+    if is_masked(before) or before.get("Icmp") != after.get("Icmp"):
+        return [_WIDER_ACL]
+
+    old = _parse_acl_entry(before)
+    new = _parse_acl_entry(after)
+    was_deny = str(before.get("RuleAction")).lower() == "deny"
+    is_deny = str(after.get("RuleAction")).lower() == "deny"
+    if was_deny:
+        is_stricter = is_deny and new.covers(old)
+    else:
+        is_stricter = is_deny or old.covers(new)
+
+    if is_stricter:
+        return [_NARROWER_ACL]
+    return [_WIDER_ACL]
+
+
+def _parse_acl_entry(entry: Mapping[str, Any]) -> TrafficRule:
+    ports = entry.get("PortRange") or {}
+    rule = {
+        "IpProtocol": entry.get("Protocol", ""),
+        "CidrIp": entry.get("CidrBlock") or entry.get("Ipv6CidrBlock"),
+        "FromPort": ports.get("From"),
+        "ToPort": ports.get("To"),
+    }
+    return TrafficRule.from_properties(rule)
+
+
+def _classify_added_ingress(rule: TrafficRule, old_rules: Sequence[TrafficRule]) -> Severity:
+    """Rate a new rule by its riskiest port."""
+    if not rule.is_public:
+        return _WIDER_INGRESS
+    if rule.allows_all_ports or rule.includes_any_port(_ADMIN_PORTS):
+        return _ADMIN_PORT
+    if rule.includes_any_port(_RISKY_PORTS):
+        return _RISKY_PORT
+    if rule.includes_any_port(_EXTRA_RISKY_PORTS):
+        return replace(_RISKY_PORT, controls=())
+    if rule.from_port == rule.to_port and rule.from_port in _WEB_PORTS:
+        if any(other.is_public for other in old_rules):
+            return _SECOND_WEB_PORT
+        return _WEB_PORT
+    return _OTHER_PORT
+
+
+def _classify_not_widened(
+    old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]
+) -> list[Severity]:
+    if _find_added(new_rules, old_rules):
+        return [_NARROWER]
+    if set(old_rules) != set(new_rules):
+        return [_NO_NEW_TRAFFIC]
+    return [_METADATA]
+
+
+def _find_added(old_rules: Sequence[TrafficRule], new_rules: Sequence[TrafficRule]) -> list[TrafficRule]:
+    """Return the new rules whose traffic no single old rule allows."""
+    known = set(old_rules)
+    changed = [rule for rule in new_rules if rule not in known]
+    return [rule for rule in changed if not any(other.covers(rule) for other in old_rules)]
+
+
+def _parse_versions(before: Any, after: Any) -> tuple[list[TrafficRule], list[TrafficRule]]:
+    """Parse two lists. The rules with which both start are parsed once, and usually all but one do."""
+    if not (isinstance(before, list) and isinstance(after, list)):
+        return _parse_rules(before), _parse_rules(after)
+    count = sum(takewhile(bool, map(eq, before, after)))
+    shared = _parse_rules(before[:count])
+    return shared + _parse_rules(before[count:]), shared + _parse_rules(after[count:])
+
+
+def _parse_rules(value: Any) -> list[TrafficRule]:
+    entries = value
+    if not isinstance(value, list | tuple):
+        entries = [value]
+    return [
+        TrafficRule.from_properties(rule)
+        for rule in entries
+        if isinstance(rule, Mapping) and not {*rule} <= _METADATA_FIELDS
+    ]

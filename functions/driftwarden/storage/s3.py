@@ -1,0 +1,168 @@
+"""Reads and writes the reports bucket, relying on its default encryption.
+
+Requests are retried, because writing a report is idempotent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from typing import Any, Final, TypeVar
+
+from botocore.exceptions import BotoCoreError, ClientError
+
+from driftwarden.aws.clients import Clients
+from driftwarden.aws.error_codes import NO_SUCH_KEY_OR_DENIED_CODES, format_aws_error, get_error_code
+from driftwarden.core.errors import PublishError
+from driftwarden.core.stacks import StackId
+from driftwarden.core.versioned import InvalidObjectError, VersionedModel
+from driftwarden.reports.document import ScanReport
+from driftwarden.storage.keys import build_html_key, build_latest_key, build_report_key, parse_stack_key
+from driftwarden.storage.location import ReportLocation
+
+AWS_ERRORS: Final = (BotoCoreError, ClientError)
+M = TypeVar("M", bound=VersionedModel)
+
+
+class ReportBucket:
+    """The S3 reports bucket. `owner` is sent as `ExpectedBucketOwner`.
+
+    Methods raise `PublishError` when an S3 request fails.
+    """
+
+    def __init__(self, clients: Clients, name: str, *, owner: str | None = None) -> None:
+        self.name = name
+        self.clients = clients
+        self.region = clients.region
+        self.client = clients.retrying_client("s3")
+        self.bucket_params: dict[str, Any] = {"Bucket": name}
+        if owner:
+            self.bucket_params["ExpectedBucketOwner"] = owner
+
+    def store(self, document: ScanReport, page: bytes | None = None) -> ReportLocation:
+        """Upload a report under `reports/`, and concurrently its optional HTML `page` under `pages/`.
+
+        Returns:
+            The location of the JSON report.
+
+        Raises:
+            PublishError: s3:PutObject failed. The other object may have been stored.
+        """
+        key = build_report_key(document.stack_id, document.finished_at, document.scan_id)
+        with ThreadPoolExecutor(1) as pool:
+            page_upload = None
+            if page:
+                page_upload = pool.submit(self.put, build_html_key(key), page, "text/html; charset=utf-8")
+            self.put(key, document.to_json_bytes())
+            if page_upload:
+                page_upload.result()
+        return self.get_location(key)
+
+    def get_location(self, key: str) -> ReportLocation:
+        """Return the location of an object, for use in links."""
+        return ReportLocation(bucket=self.name, key=key, region=self.region)
+
+    def get_url(self, key: str) -> str:
+        """Return an object's URL in the S3 console, because the bucket is private."""
+        return self.get_location(key).console_url
+
+    def store_latest(self, document: ScanReport) -> None:
+        """Overwrite the stack's report under `latest/`."""
+        self.put(build_latest_key(document.stack_id), document.to_json_bytes())
+
+    def list_stacks(self, prefix: str) -> dict[StackId, datetime]:
+        """Return the last-modified time of each stack's object under `prefix`."""
+        modified = {}
+        for entry in self.list_objects(prefix):
+            if stack := parse_stack_key(entry["Key"], prefix):
+                modified[stack] = entry["LastModified"]
+        return modified
+
+    def list_objects(self, prefix: str, start_after: str = "") -> Iterator[dict[str, Any]]:
+        """Yield the `Contents` entries from all ListObjectsV2 pages for a prefix, in the order of their keys.
+
+        Raises:
+            PublishError: A request failed.
+        """
+        params = dict(self.bucket_params)
+        if start_after:
+            params["StartAfter"] = start_after
+        try:
+            for page in self.client.get_paginator("list_objects_v2").paginate(**params, Prefix=prefix):
+                yield from page.get("Contents", [])
+        except AWS_ERRORS as error:
+            raise self.build_error("ListObjectsV2", prefix, error) from error
+
+    def get(self, key: str, **condition: Any) -> tuple[bytes, str] | None:
+        """Return an object's `(body, ETag)`, or None if it is missing or access is denied.
+
+        Raises:
+            PublishError: s3:GetObject failed for another reason, or the `condition` was not met.
+        """
+        try:
+            response = self.client.get_object(**self.bucket_params, Key=key, **condition)
+            return response["Body"].read(), response["ETag"]
+        except AWS_ERRORS as error:
+            if get_error_code(error) in NO_SUCH_KEY_OR_DENIED_CODES:
+                return None
+            raise self.build_error("GetObject", key, error) from error
+
+    def get_body(self, key: str) -> bytes | None:
+        """Like `get`, for a caller that needs no ETag."""
+        if stored := self.get(key):
+            return stored[0]
+        return None
+
+    def load(self, key: str, model: type[M]) -> M | None:
+        """Return a parsed object, or None if it is missing, denied, corrupt or outdated.
+
+        Raises:
+            PublishError: s3:GetObject failed, or the object has a newer version (`UnsupportedVersion`).
+        """
+        body = self.get_body(key)
+        if body is None:
+            return None
+        try:
+            return model.parse(body)
+        except InvalidObjectError as error:
+            error.raise_if_newer(self.name, key)
+            return None
+
+    def put(self, key: str, body: bytes, content_type: str = "application/json", **condition: Any) -> str:
+        """Call s3:PutObject and return the ETag. Use `put_if_unchanged` for conditional writes.
+
+        Raises:
+            PublishError: The request failed. The botocore error is its `__cause__`.
+        """
+        try:
+            response = self.client.put_object(
+                **self.bucket_params, Key=key, Body=body, ContentType=content_type, **condition
+            )
+        except AWS_ERRORS as error:
+            raise self.build_error("PutObject", key, error) from error
+        return response["ETag"]
+
+    def delete(self, key: str) -> None:
+        """Call s3:DeleteObject, which also succeeds if the object is missing."""
+        try:
+            self.client.delete_object(**self.bucket_params, Key=key)
+        except AWS_ERRORS as error:
+            raise self.build_error("DeleteObject", key, error) from error
+
+    def rewrite(self, key: str, document: VersionedModel) -> None:
+        """Replace an object that has one writer at a time, unless a newer release wrote it.
+
+        Raises:
+            PublishError: A request failed, or the stored object has a newer version.
+        """
+        self.load(key, type(document))  # Raises for a newer version.
+        self.put(key, document.to_json_bytes())
+
+    def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
+        """Wrap an S3 error in a `PublishError` that names the object and what to check."""
+        return PublishError(
+            f"{operation} on s3://{self.name}/{key} failed ({format_aws_error(error)}). "
+            f"Check that the bucket exists "
+            f"in {self.region} and belongs to the expected account, and that the role may use it and its key."
+        )

@@ -1,0 +1,108 @@
+"""An indented diff of two JSON values. It compares object members and list items instead of text lines.
+
+Example:
+      {
+        "Action": [
+          "s3:GetObject"
+    +     "s3:PutObject"
+        ]
+      }
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby
+from typing import Any, Final
+
+from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.model import ABSENT
+from driftwarden.core.pairing import list_unpaired, pair_versions, rate_shared_values
+from driftwarden.properties.canonical.document import try_parse_json
+from driftwarden.properties.canonical.policy import has_statements
+
+_MAX_LINES: Final = 400
+_CONTEXT_LINES: Final = 5
+
+
+def format_policy_diff(expected: Any, live: Any, aligned: Any, max_lines: int = _MAX_LINES) -> list[str]:
+    """Return the changed fields of a policy in their context, or nothing for another value.
+
+    The arguments are those of a `Finding`. With `aligned`, what AWS has only respelled is no difference.
+    """
+    if not (has_statements(expected) or has_statements(live)):
+        return []
+    if aligned is not ABSENT:
+        expected = aligned
+    return format_diff(try_parse_json(expected), try_parse_json(live), max_lines)
+
+
+def format_diff(before: Any, after: Any, max_lines: int = _MAX_LINES) -> list[str]:
+    """Return lines that start with `-`, `+` or a space. Either value may be `ABSENT`.
+
+    Long unchanged runs are collapsed, and each marker has its own `max_lines`. So neither context nor removed
+    lines can push an added one past the limit.
+    """
+    lines: list[str] = []
+    remaining = dict.fromkeys(" -+", max_lines)
+    omitted = 0
+    for marker, group in groupby(_compare(before, after, " ", ""), key=lambda line: line[0]):
+        run = list(group)
+        hidden = len(run) - 2 * _CONTEXT_LINES
+        if marker == " " and hidden > _CONTEXT_LINES:
+            run[_CONTEXT_LINES:-_CONTEXT_LINES] = [f"  ... ({hidden:,} unchanged lines)"]
+        shown = run[: remaining[marker]]
+        remaining[marker] -= len(shown)
+        omitted += len(run) - len(shown)
+        lines += shown
+    if omitted:
+        lines.append(f"  ... ({omitted:,} more lines; see the JSON report)")
+    return lines
+
+
+def _compare(before: Any, after: Any, indent: str, label: str) -> Iterator[str]:
+    """Yield the lines of one member or item. `label` precedes the first, as in `"Name": `."""
+    if isinstance(before, dict) and isinstance(after, dict):
+        yield f" {indent}{label}{{"
+        for key in before | after:
+            name = f"{format_json(key)}: "
+            yield from _compare(before.get(key, ABSENT), after.get(key, ABSENT), f"{indent}  ", name)
+        yield f" {indent}}}"
+    elif isinstance(before, list) and isinstance(after, list):
+        yield f" {indent}{label}["
+        for old, new in _pair_items(before, after):
+            yield from _compare(old, new, f"{indent}  ", "")
+        yield f" {indent}]"
+    elif type(before) is type(after) and before == after:
+        yield from _iter_lines(after, f" {indent}", label)
+    else:
+        yield from _iter_lines(before, f"-{indent}", label)
+        yield from _iter_lines(after, f"+{indent}", label)
+
+
+def _iter_lines(value: Any, prefix: str, label: str) -> Iterator[str]:
+    if isinstance(value, dict) and value:
+        yield f"{prefix}{label}{{"
+        for key, item in value.items():
+            yield from _iter_lines(item, f"{prefix}  ", f"{format_json(key)}: ")
+        yield f"{prefix}}}"
+    elif isinstance(value, list) and value:
+        yield f"{prefix}{label}["
+        for item in value:
+            yield from _iter_lines(item, f"{prefix}  ", "")
+        yield f"{prefix}]"
+    elif value is not ABSENT:
+        yield f"{prefix}{label}{format_json(value)}"
+
+
+def _pair_items(before: list[Any], after: list[Any]) -> list[tuple[Any, Any]]:
+    """Return the removed items, and then each live item with its earlier version or `ABSENT`."""
+
+    def rate(old: int, new: int) -> float:
+        return rate_shared_values(before[old], after[new])
+
+    pairs = pair_versions(before, after, lambda _old, _new: False, rate)
+    missing, _ = list_unpaired(before, after, pairs)
+    earlier = {new: before[old] for old, new in pairs.items()}
+    kept = [(earlier.get(index, ABSENT), item) for index, item in enumerate(after)]
+    return [*((before[index], ABSENT) for index in missing), *kept]

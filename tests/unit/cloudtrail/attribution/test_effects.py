@@ -1,0 +1,435 @@
+"""What one CloudTrail record did to the value of a finding."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, NamedTuple
+
+from driftwarden.cloudtrail.attribution.effects import Effect, find_effect, may_write
+from driftwarden.cloudtrail.attribution.queries import build_query
+from driftwarden.cloudtrail.event_sources import get_event_source
+from driftwarden.core.formatting.timestamps import EPOCH
+from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
+from tests.support.scanners import make_record, scan_offline
+from tests.support.tables import table
+
+SAME = Effect.SAME_VALUE
+OTHER = Effect.OTHER_VALUE
+HIDDEN = Effect.HIDDEN_VALUE
+POSSIBLE = Effect.POSSIBLE
+UNRELATED = Effect.UNRELATED
+
+
+class Change(NamedTuple):
+    """A finding of a resource with the physical id `web`."""
+
+    kind: str
+    path: PropertyPath
+    live: Any
+    expected: Any = ABSENT
+
+    def undo(self) -> Change:
+        return self._replace(live=self.expected, expected=self.live)
+
+
+def rate(change: Change, operation: str, parameters: dict[str, Any], **fields: Any) -> Effect:
+    kind = f"AWS::{change.kind}"
+    resource = ResourceState(logical_id="A", resource_type=kind, physical_id="web", properties={})
+    record = {
+        "eventSource": get_event_source(kind),
+        "eventName": operation,
+        "requestParameters": {"resource": "web", **parameters},
+    }
+    query = build_query(change.path, change.live, change.expected, after=None, seen_at=EPOCH)
+    return find_effect(record | fields, resource, change.path, query)
+
+
+def allow(principal: Any, action: str = "sts:AssumeRole") -> dict[str, Any]:
+    return {"Effect": "Allow", "Principal": principal, "Action": action, "Resource": "*"}
+
+
+def write_policy(*statements: Any) -> str:
+    return json.dumps({"Version": "2012-10-17", "Statement": statements})
+
+
+def open_port(port: int) -> dict[str, Any]:
+    rule = {"ipProtocol": "6", "fromPort": port, "toPort": port, "ipRanges": [{"cidrIp": "0.0.0.0/0"}]}
+    return {"ipPermissions": {"items": [rule]}}
+
+
+TIMEOUT = Change("SQS::Queue", ("VisibilityTimeout",), 60, 30)
+RETENTION = Change("Logs::LogGroup", ("RetentionInDays",), ABSENT, 30)
+LAYERS = Change("Lambda::Function", ("Layers",), ["a", "b"], ["a"])
+LAYER_KEY = "arn:aws:lambda:us-east-1:444455556666:layer:agent"
+LAYER = Change("Lambda::Function", ("Layers", LAYER_KEY), f"{LAYER_KEY}:2")
+MANY = [f"layer-{number}" for number in range(60)]
+VARIABLE = Change("Lambda::Function", ("Environment", "Variables", "MODE"), "on")
+STATUS = Change("S3::Bucket", ("VersioningConfiguration", "Status"), "Suspended", "Enabled")
+ACTIONS = Change("CloudWatch::Alarm", ("ActionsEnabled",), False, True)
+CONFIGURE = "UpdateFunctionConfiguration"
+SET = "SetQueueAttributes"
+
+
+@table(
+    "change, operation, parameters, effect",
+    {
+        "number as text": (TIMEOUT, SET, {"VisibilityTimeout": "60"}, SAME),
+        "number as a float": (TIMEOUT, SET, {"VisibilityTimeout": 60.0}, SAME),
+        "other number": (TIMEOUT, SET, {"VisibilityTimeout": "45"}, OTHER),
+        "masked request": (TIMEOUT, SET, {"VisibilityTimeout": "***"}, HIDDEN),
+        "scalar in a list": (TIMEOUT, SET, {"VisibilityTimeout": [60]}, HIDDEN),
+        "masked value": (TIMEOUT._replace(live="***"), SET, {"VisibilityTimeout": 45}, HIDDEN),
+        "unknown value": (TIMEOUT._replace(live=None), SET, {"VisibilityTimeout": 45}, HIDDEN),
+        "other attribute": (TIMEOUT, SET, {"DelaySeconds": "5"}, UNRELATED),
+        "policy beside an attribute": (TIMEOUT, SET, {"Policy": write_policy(allow("*"))}, UNRELATED),
+        "no attribute": (TIMEOUT, SET, {}, HIDDEN),
+        "operation for another property": (TIMEOUT, "TagQueue", {}, UNRELATED),
+        "unknown operation": (TIMEOUT, "Reset", {}, POSSIBLE),
+        "dry run": (TIMEOUT, SET, {"VisibilityTimeout": 60, "dryRun": True}, UNRELATED),
+        "removal": (RETENTION, "DeleteRetentionPolicy", {}, HIDDEN),
+        "expected value before a removal": (RETENTION, "PutRetentionPolicy", {"retentionInDays": 30}, OTHER),
+        "layer among others": (LAYER, CONFIGURE, {"layers": ["a", LAYER.live]}, HIDDEN),
+        "earlier version of a layer": (LAYER, CONFIGURE, {"layers": [f"{LAYER_KEY}:1"]}, OTHER),
+        "list without the layer": (LAYER, CONFIGURE, {"layers": ["a"]}, OTHER),
+        "removed layer": (LAYER.undo(), CONFIGURE, {"layers": ["a"]}, HIDDEN),
+        "removed last layer": (LAYER.undo(), CONFIGURE, {"layers": []}, HIDDEN),
+        "layer before its removal": (LAYER.undo(), CONFIGURE, {"layers": [LAYER.live]}, OTHER),
+        "setting beside a layer": (LAYER, CONFIGURE, {"timeout": 3}, UNRELATED),
+        "longer list": (LAYERS, CONFIGURE, {"layers": ["b", "a"]}, HIDDEN),
+        "list with more": (LAYERS, CONFIGURE, {"layers": ["a", "b", "c"]}, HIDDEN),
+        "only the added part": (LAYERS, CONFIGURE, {"layers": ["b"]}, HIDDEN),
+        "list before the addition": (LAYERS, CONFIGURE, {"layers": ["a"]}, OTHER),
+        "list with another element": (LAYERS, CONFIGURE, {"layers": ["b", "c"]}, OTHER),
+        "list that CloudTrail empties": (LAYERS, CONFIGURE, {"layers": {}}, HIDDEN),
+        "shorter list": (LAYERS.undo(), CONFIGURE, {"layers": ["a"]}, HIDDEN),
+        "list before the removal": (LAYERS.undo(), CONFIGURE, {"layers": ["a", "b"]}, OTHER),
+        "scalar for a list": (LAYERS, CONFIGURE, {"layers": "b"}, HIDDEN),
+        "large list": (LAYERS._replace(live=MANY), CONFIGURE, {"layers": ["c"]}, HIDDEN),
+        "replaced part of a list": (LAYERS._replace(live=["b"]), CONFIGURE, {"layers": ["a", "b"]}, HIDDEN),
+        "hidden variables": (VARIABLE, CONFIGURE, {"environment": {}}, HIDDEN),
+        "variable that is named like its value": (
+            VARIABLE._replace(live="mode"),
+            CONFIGURE,
+            {"environment": {}},
+            HIDDEN,
+        ),
+        "nested field": (
+            STATUS,
+            "PutBucketVersioning",
+            {"VersioningConfiguration": {"status": "Suspended"}},
+            SAME,
+        ),
+        "other nested field": (
+            STATUS,
+            "PutBucketVersioning",
+            {"VersioningConfiguration": {"Mfa": "x"}},
+            POSSIBLE,
+        ),
+        "nested field that is omitted": (
+            STATUS._replace(live=ABSENT),
+            "PutBucketVersioning",
+            {"VersioningConfiguration": {"Mfa": "x"}},
+            HIDDEN,
+        ),
+        "text for a map": (STATUS, "PutBucketVersioning", {"VersioningConfiguration": "x"}, HIDDEN),
+        "named attribute": (
+            Change("SNS::Topic", ("DisplayName",), "a"),
+            "SetTopicAttributes",
+            {"attributeName": "DisplayName"},
+            HIDDEN,
+        ),
+        "other value of a named attribute": (
+            Change("SNS::Topic", ("DisplayName",), "a"),
+            "SetTopicAttributes",
+            {"attributeName": "DisplayName", "attributeValue": "b"},
+            OTHER,
+        ),
+        "switched off": (ACTIONS, "DisableAlarmActions", {}, SAME),
+        "switched on": (ACTIONS, "EnableAlarmActions", {}, OTHER),
+        "stopped trail": (Change("CloudTrail::Trail", ("IsLogging",), False, True), "StopLogging", {}, SAME),
+        "enabled key": (Change("KMS::Key", ("Enabled",), False, True), "EnableKey", {}, OTHER),
+        "upload without a response": (
+            Change("Lambda::Function", ("CodeSha256",), "a"),
+            "UpdateFunctionCode",
+            {},
+            HIDDEN,
+        ),
+        "end of a text": (
+            Change("IAM::Role", ("Description",), "a/b"),
+            "UpdateRole",
+            {"description": "b"},
+            OTHER,
+        ),
+        "removal of another property": (
+            RETENTION._replace(path=("KmsKeyId",)),
+            "DeleteRetentionPolicy",
+            {},
+            UNRELATED,
+        ),
+        "pair in a list": (
+            Change("ElasticLoadBalancingV2::TargetGroup", ("Attributes", "stickiness"), "on"),
+            "ModifyTargetGroupAttributes",
+            {"attributes": [{"key": "stickiness", "value": "on"}]},
+            SAME,
+        ),
+        "other named attribute": (
+            Change("SNS::Topic", ("DisplayName",), "a"),
+            "SetTopicAttributes",
+            {"attributeName": "KmsMasterKeyId"},
+            UNRELATED,
+        ),
+        "operation that resets what it omits": (
+            Change("CloudWatch::Alarm", ("AlarmDescription",), ABSENT, "a"),
+            "PutMetricAlarm",
+            {"threshold": 1},
+            HIDDEN,
+        ),
+    },
+)
+def test_property(change: Change, operation: str, parameters: dict[str, Any], effect: Effect) -> None:
+    assert rate(change, operation, parameters) is effect
+
+
+TAG = Change("IAM::Role", ("Tags", "Team"), "red")
+GROUP_TAG = TAG._replace(kind="EC2::SecurityGroup")
+ATTACHED = Change(
+    "IAM::Role", ("ManagedPolicyArns", "arn:aws:iam::aws:policy/A"), "arn:aws:iam::aws:policy/A"
+)
+PORT = Change(
+    "EC2::SecurityGroup",
+    ("SecurityGroupIngress", "tcp:22:0.0.0.0/0"),
+    {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0", "Description": "ticket 7"},
+)
+INLINE = Change(
+    "IAM::Role",
+    ("Policies", "fix"),
+    {"PolicyName": "fix", "PolicyDocument": {"Statement": [allow("*", "*")]}},
+)
+MAPPING = Change("Lambda::Function", ("EventSourceMappings", "c9f0"), {"UUID": "c9f0", "BatchSize": 1})
+OPEN = "AuthorizeSecurityGroupIngress"
+
+
+@table(
+    "change, operation, parameters, effect",
+    {
+        "tag": (TAG, "TagRole", {"tags": [{"key": "Team", "value": "red"}]}, SAME),
+        "other value of a tag": (TAG, "TagRole", {"tags": [{"key": "Team", "value": "blue"}]}, OTHER),
+        "other tag": (TAG, "TagRole", {"tags": [{"key": "Cost", "value": "red"}]}, UNRELATED),
+        "tags without values": (TAG, "TagRole", {"tags": [{"key": "Cost"}, {"value": "red"}]}, UNRELATED),
+        "hidden tags": (TAG, "TagRole", {"tags": "HIDDEN_DUE_TO_SECURITY_REASONS"}, HIDDEN),
+        "tag in another shape": (
+            GROUP_TAG,
+            "CreateTags",
+            {"tagSet": [{"key": "Team", "value": "red"}]},
+            SAME,
+        ),
+        "other value in that shape": (
+            GROUP_TAG,
+            "CreateTags",
+            {"tagSet": [{"key": "Team", "value": "x"}]},
+            OTHER,
+        ),
+        "earlier removal of a tag": (TAG, "UntagRole", {"tagKeys": ["Team"]}, OTHER),
+        "removal of a tag": (TAG.undo(), "UntagRole", {"tagKeys": ["Team"]}, SAME),
+        "removal of another tag": (TAG.undo(), "UntagRole", {"tagKeys": ["Cost"]}, UNRELATED),
+        "attachment": (ATTACHED, "AttachRolePolicy", {"policyArn": ATTACHED.live}, SAME),
+        "other attachment": (ATTACHED, "AttachRolePolicy", {"policyArn": ATTACHED.live + "B"}, UNRELATED),
+        "attachment before its removal": (
+            ATTACHED.undo(),
+            "AttachRolePolicy",
+            {"policyArn": ATTACHED.live},
+            OTHER,
+        ),
+        "rule": (PORT, OPEN, open_port(22), HIDDEN),
+        "rule for another port": (PORT, OPEN, open_port(443), UNRELATED),
+        "removal of a rule": (PORT.undo(), "RevokeSecurityGroupIngress", open_port(22), SAME),
+        "edit of a separate rule": (
+            Change("EC2::SecurityGroupEgress", ("Rule",), {"CidrIp": "0.0.0.0/0"}, {"CidrIp": "10.0.0.0/8"}),
+            "ModifySecurityGroupRules",
+            {"SecurityGroupRule": {"CidrIpv4": "0.0.0.0/0"}},
+            HIDDEN,
+        ),
+        "removal of a rule by id": (PORT.undo(), "RevokeSecurityGroupIngress", {"ids": ["sgr-1"]}, POSSIBLE),
+        "inline policy": (
+            INLINE,
+            "PutRolePolicy",
+            {"policyName": "fix", "policyDocument": write_policy(allow("*", "*"))},
+            HIDDEN,
+        ),
+        "other content of an inline policy": (
+            INLINE,
+            "PutRolePolicy",
+            {"policyName": "fix", "policyDocument": write_policy(allow("*", "s3:GetObject"))},
+            OTHER,
+        ),
+        "other inline policy": (INLINE, "PutRolePolicy", {"policyName": "fix-2"}, UNRELATED),
+        "other child": (MAPPING, "CreateEventSourceMapping", {}, UNRELATED),
+        "key that no request has": (
+            MAPPING._replace(path=("EventSourceMappings", "1a2b")),
+            "CreateEventSourceMapping",
+            {},
+            HIDDEN,
+        ),
+    },
+)
+def test_element(change: Change, operation: str, parameters: dict[str, Any], effect: Effect) -> None:
+    assert rate(change, operation, parameters) is effect
+
+
+@table(
+    "change, operation, response, effect",
+    {
+        "new child": (MAPPING, "CreateEventSourceMapping20150331", {"uUID": "c9f0"}, SAME),
+        "what others wrote": (
+            TAG._replace(kind="Lambda::Function"),
+            "TagResource",
+            {"Team": "red"},
+            UNRELATED,
+        ),
+    },
+)
+def test_response_names_only_a_new_child(
+    change: Change, operation: str, response: Any, effect: Effect
+) -> None:
+    assert rate(change, operation, {}, responseElements=response) is effect
+
+
+LAMBDA = allow({"Service": "lambda.amazonaws.com"})
+ANYONE = allow({"AWS": "*"})
+PARTNER = allow({"AWS": "arn:aws:iam::444455556666:root"})
+GUARDED = LAMBDA | {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}
+
+
+@table(
+    "declared, live, written, effect",
+    {
+        "replaced": ([LAMBDA], [ANYONE], [ANYONE], HIDDEN),
+        "saved before it was replaced": ([LAMBDA], [ANYONE], [LAMBDA], OTHER),
+        "extended": ([LAMBDA], [LAMBDA, ANYONE], [LAMBDA, allow("*")], HIDDEN),
+        "saved before it was extended": ([LAMBDA], [LAMBDA, ANYONE], [LAMBDA], OTHER),
+        "extended twice": ([LAMBDA], [LAMBDA, PARTNER, ANYONE], [LAMBDA, PARTNER], OTHER),
+        "account by its id": ([LAMBDA], [PARTNER], [allow({"AWS": "444455556666"})], HIDDEN),
+        "condition removed": ([GUARDED], [LAMBDA], [LAMBDA], HIDDEN),
+        "saved before its condition was removed": ([GUARDED], [LAMBDA], [GUARDED], OTHER),
+        "no document": ([LAMBDA], [ANYONE], None, HIDDEN),
+    },
+)
+def test_policy(declared: Any, live: Any, written: Any, effect: Effect) -> None:
+    def build_role(statements: Any) -> dict[str, Any]:
+        return {"AssumeRolePolicyDocument": json.loads(write_policy(*statements))}
+
+    (report,) = scan_offline((make_record("AWS::IAM::Role", build_role(declared)), build_role(live)))
+    parameters = {"policyDocument": write_policy(*written)} if written else {}
+    changes = [Change("IAM::Role", item.path, item.live, item.expected) for item in report.findings]
+    assert {rate(change, "UpdateAssumeRolePolicy", parameters) for change in changes} == {effect}
+
+
+QUEUE_POLICY = Change("SQS::Queue", ("QueuePolicy",), {"Statement": [ANYONE]})
+CONDITION = Change(
+    "IAM::Role", ("AssumeRolePolicyDocument", "Statement", "A", "Condition"), ABSENT, {"Bool": "true"}
+)
+
+
+@table(
+    "change, operation, parameters, effect",
+    {
+        "beside an attribute": (
+            QUEUE_POLICY,
+            SET,
+            {"Policy": write_policy(ANYONE), "DelaySeconds": 1},
+            HIDDEN,
+        ),
+        "other policy": (QUEUE_POLICY, SET, {"Policy": write_policy(PARTNER)}, OTHER),
+        "removed policy": (QUEUE_POLICY.undo(), SET, {"Policy": write_policy(ANYONE)}, OTHER),
+        "other Sid": (
+            QUEUE_POLICY._replace(live={"Statement": [ANYONE | {"Sid": "1"}]}),
+            SET,
+            {"Policy": write_policy(ANYONE)},
+            HIDDEN,
+        ),
+        "only an attribute": (QUEUE_POLICY, SET, {"DelaySeconds": 1}, UNRELATED),
+        "condition of another statement": (
+            CONDITION,
+            "UpdateAssumeRolePolicy",
+            {"policyDocument": write_policy(LAMBDA, GUARDED)},
+            HIDDEN,
+        ),
+    },
+)
+def test_part_of_a_policy(change: Change, operation: str, parameters: dict[str, Any], effect: Effect) -> None:
+    assert rate(change, operation, parameters) is effect
+
+
+@table(
+    "kind, operation, effect",
+    {
+        "role": ("IAM::Role", "DeleteRole", HIDDEN),
+        "policy of the role": ("IAM::Role", "DeleteRolePolicy", UNRELATED),
+        "function": ("Lambda::Function", "DeleteFunction20150331", HIDDEN),
+        "version of the function": ("Lambda::Function", "PublishVersion", UNRELATED),
+        "several alarms": ("CloudWatch::Alarm", "DeleteAlarms", HIDDEN),
+        "key": ("KMS::Key", "ScheduleKeyDeletion", HIDDEN),
+        "subscription": ("SNS::Subscription", "Unsubscribe", POSSIBLE),
+        "record": ("Route53::RecordSet", "ChangeResourceRecordSets", POSSIBLE),
+        "policy of a queue": ("SQS::QueuePolicy", SET, POSSIBLE),
+    },
+)
+def test_deletion(kind: str, operation: str, effect: Effect) -> None:
+    assert rate(Change(kind, (), ABSENT), operation, {}) is effect
+    assert may_write(operation, f"AWS::{kind}", ()) is (effect is not UNRELATED)
+
+
+REVOKE = "RevokeSecurityGroupIngress"
+
+
+@table(
+    "operation, parameters, effect",
+    {
+        "its peer": (REVOKE, open_port(22), SAME),
+        "its id": (REVOKE, {"securityGroupRuleIds": {"items": [{"securityGroupRuleId": "sgr-01"}]}}, SAME),
+        "another peer": (REVOKE, json.loads(json.dumps(open_port(22)).replace("0.0/0", "0.0/8")), POSSIBLE),
+        "other direction": ("RevokeSecurityGroupEgress", open_port(22), POSSIBLE),
+        "addition": (OPEN, open_port(22), UNRELATED),
+    },
+)
+def test_deletion_of_a_separate_rule(operation: str, parameters: dict[str, Any], effect: Effect) -> None:
+    rule = {"GroupId": "sg-01", "IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+    resource = ResourceState(
+        logical_id="Ssh",
+        resource_type="AWS::EC2::SecurityGroupIngress",
+        physical_id="sg-01|6|22|22",
+        source_id="sgr-01",
+        properties=rule,
+    )
+    request = {"groupId": "sg-01", **parameters}
+    record = {"eventSource": "ec2.amazonaws.com", "eventName": operation, "requestParameters": request}
+    query = build_query((), ABSENT, ABSENT, after=None, seen_at=EPOCH)
+    assert find_effect(record, resource, (), query) is effect
+
+
+OMITTED = {"requestParameters": {"omitted": True}}
+
+
+@table(
+    "fields, effect",
+    {
+        "omitted": (OMITTED, Effect.UNKNOWN_RESOURCE),
+        "missing": ({"requestParameters": None}, Effect.UNKNOWN_RESOURCE),
+        "named by the response": (OMITTED | {"responseElements": {"name": "web"}}, Effect.UNREADABLE),
+        "of another service": (OMITTED | {"eventSource": "sns.amazonaws.com"}, UNRELATED),
+        "through Cloud Control": ({"eventSource": "cloudcontrolapi.amazonaws.com"}, Effect.UNREADABLE),
+    },
+)
+def test_unreadable_request(fields: dict[str, Any], effect: Effect) -> None:
+    assert rate(TIMEOUT, SET, {}, **fields) is effect
+
+
+@table("live", {"masked": "***", "many scalars": MANY})
+def test_query_does_not_describe(live: Any) -> None:
+    query = build_query(("Layers",), live, ["***"], after=None, seen_at=EPOCH)
+    assert (query.scalar_hashes, query.added, query.removed) == ((), (), ())
+
+
+def test_write_of_an_empty_value_can_be_a_removal() -> None:
+    removal = Change("Lambda::Function", ("Description",), ABSENT, "orders")
+    assert rate(removal, "UpdateFunctionConfiguration20150331v2", {"description": ""}) is HIDDEN
