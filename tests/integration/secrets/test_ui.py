@@ -61,6 +61,20 @@ def test_planted_secret_is_in_no_page(
     assert not leaks(pages, PASSWORD)
 
 
+def test_secret_is_not_in_an_earlier_acceptance_or_an_outcome(shop: MemoryDeployment, finding: str) -> None:
+    text = f"postgres://app:{PASSWORD}@db/shop"
+    Browser().open_edit(finding).press("Preview acceptance", reason=text).press("Accept")
+    shop.drift(VisibilityTimeout=90, Policy=PUBLIC.replace("sqs:*", text))
+    browser = Browser()
+    edit = browser.open_edit(finding)
+    assert "postgres://app:" in edit.press("Withdraw the acceptance").text
+    plan = edit.press("Request revert", reason=text).press("Approve and revert", reason=text)
+    shop.finish_run()
+    assert "Policy" in plan.reload().read(".remaining")
+    open_every_page(browser)
+    assert [page.path for page in browser.pages if PASSWORD in page.html] == []
+
+
 def test_secret_in_an_error_is_neither_shown_nor_logged(
     shop: MemoryDeployment, finding: str, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
