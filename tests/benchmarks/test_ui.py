@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from datetime import timedelta
+from typing import Any
 
 import pytest
 
@@ -30,8 +31,7 @@ def deploy_drifted_stacks(deployment: MemoryDeployment) -> None:
         deployment.scan(name)
 
 
-def test_pages(empty: MemoryDeployment, capsys: pytest.CaptureFixture[str]) -> None:
-    deploy_drifted_stacks(empty)
+def measure_pages(deployment: MemoryDeployment) -> dict[str, float]:
     browser = Browser()
     seconds = {}
 
@@ -55,11 +55,16 @@ def test_pages(empty: MemoryDeployment, capsys: pytest.CaptureFixture[str]) -> N
         clock.advance(timedelta(minutes=1))
         measure(f"{name}_expired", path)
         measure(name, path)
-        empty.edit_queue("Shop0-0", VisibilityTimeout=len(seconds))
-        empty.scan("Shop0")
+        deployment.edit_queue("Shop0-0", VisibilityTimeout=len(seconds))
+        deployment.scan("Shop0")
         clock.advance(timedelta(minutes=1))
         measure(f"{name}_changed", path)
+    return seconds
 
+
+def test_pages(benchmark: Any, empty: MemoryDeployment, capsys: pytest.CaptureFixture[str]) -> None:
+    deploy_drifted_stacks(empty)
+    seconds = benchmark.pedantic(measure_pages, args=[empty], rounds=1, iterations=1)
     append_history("ui", cpu_seconds=seconds)
     with capsys.disabled():
         print(f"\nCPU seconds: {seconds}")
