@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from datetime import timedelta
 
-from tests.benchmarks.figures import Record
+from tests.benchmarks.figures import Record, measure
 from tests.benchmarks.sizes import choose
 from tests.support import clock
 from tests.support.memory.fixtures import memory_environment
@@ -33,14 +33,14 @@ def measure_pages(deployment: MemoryDeployment) -> dict[str, float]:
     browser = Browser()
     seconds = {}
 
-    def measure(name: str, path: str) -> Page:
+    def open_page(name: str, path: str) -> Page:
         started = time.process_time()
         page = browser.open(path)
         seconds[name] = round(time.process_time() - started, 2)
         assert page.status == 200, page.text
         return page
 
-    first = measure("first", "/")
+    first = open_page("first", "/")
     assert f"{STACKS * FINDINGS:,} in {STACKS} of {STACKS} stacks" in first.text
     paths = {
         "overview": "/",
@@ -51,12 +51,12 @@ def measure_pages(deployment: MemoryDeployment) -> dict[str, float]:
     }
     for name, path in paths.items():
         clock.advance(timedelta(minutes=1))
-        measure(f"{name}_expired", path)
-        measure(name, path)
+        open_page(f"{name}_expired", path)
+        open_page(name, path)
         deployment.edit_queue("Shop0-0", VisibilityTimeout=len(seconds))
         deployment.scan("Shop0")
         clock.advance(timedelta(minutes=1))
-        measure(f"{name}_changed", path)
+        open_page(f"{name}_changed", path)
     return seconds
 
 
@@ -65,3 +65,15 @@ def test_pages(record: Record, empty: MemoryDeployment) -> None:
     seconds = measure_pages(empty)
     record("the UI's first page", cpu_seconds=seconds.pop("first"))
     record("the UI's slowest later page", cpu_seconds=max(seconds.values()), pages=seconds)
+
+    browser = Browser()
+    browser.open("/")
+    for name in ("first", "next"):
+        empty.requests.clear()
+        search = measure(lambda: browser.open("/history?text=Shop1-1+VisibilityTimeout"))
+        assert "Unreadable reports: 0" in search.result.text
+        record(
+            f"the UI's {name} search of the history",
+            cpu_seconds=search.cpu_seconds,
+            requests=len(empty.requests),
+        )

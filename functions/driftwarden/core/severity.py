@@ -11,6 +11,8 @@ LEAKED_KEY_RULE: Final = "A-LEAK"
 """The rule for AWS's quarantine policy. Its findings are never reverted."""
 FOREIGN_ACCOUNT_RULE: Final = "A-ACCOUNT"
 """The rule that does not apply to `trusted_accounts`."""
+_ACCESS_RULES: Final = ("A-", "P-", "G-ACCESS", "G-EXPOSE", "G-PUBLIC", "U-TRUST", "U-USER")
+"""How the ids of the rules about permissions and public access start."""
 
 
 class SeverityLevel(StrEnum):
@@ -120,6 +122,12 @@ class Severity:
     def is_leaked_key(self) -> bool:
         """Whether the finding is AWS's quarantine policy."""
         return self.rule == LEAKED_KEY_RULE
+
+    @property
+    def is_exposure(self) -> bool:
+        """Whether someone may have gained access, such as through a public bucket or an added policy."""
+        is_serious = self.highest_level.is_at_least(SeverityLevel.HIGH)
+        return is_serious and self.rule.startswith(_ACCESS_RULES)
 
     @property
     def is_guess(self) -> bool:

@@ -7,19 +7,21 @@ from __future__ import annotations
 
 import base64
 import hashlib
+from collections.abc import Iterable
 from functools import cache
 from io import BytesIO
 from pathlib import Path
 from typing import Any, Final
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.version import __version__
+from driftwarden.wording.description import shorten_roles
 from driftwarden.wording.display import format_levels
 
 _TEMPLATES: Final = Path(__file__).with_name("templates")
@@ -75,7 +77,9 @@ def _get_environment() -> Environment:
     environment.filters["format_number"] = "{:,}".format
     environment.filters["format_time"] = format_time
     environment.filters["format_timestamp"] = format_timestamp
+    environment.filters["shorten_roles"] = shorten_roles
     environment.filters["keep_words_whole"] = _keep_words_whole
+    environment.filters["style_commands"] = _style_commands
     environment.filters["break_at_colons"] = _break_at_colons
     return environment
 
@@ -95,6 +99,19 @@ def _keep_words_whole(command: str) -> Markup:
         else:
             words.append(word)
     return Markup(" ").join(words)
+
+
+def _style_commands(text: str, commands: Iterable[str]) -> Markup:
+    """Set these commands as code where a text has them in backticks.
+
+    Backticks alone do not identify a command of ours, because a tag's key or an error can have them too.
+    """
+    html = escape(escape_controls(text))
+    for command in commands:
+        html = html.replace(
+            escape(f"`{command}`"), Markup("<code>{}</code>").format(_keep_words_whole(command))
+        )
+    return html
 
 
 @cache

@@ -58,6 +58,13 @@ def build_html_key(report_key: str) -> str:
     return f"{PAGES}{report_key.removeprefix(REPORTS).removesuffix('.json')}.html"
 
 
+def build_json_key(html_key: str) -> str:
+    """Return the key of the JSON report for the key of its HTML version, or "" for any other text."""
+    if not html_key.startswith(PAGES):
+        return ""
+    return f"{REPORTS}{html_key.removeprefix(PAGES).removesuffix('.html')}.json"
+
+
 def build_latest_key(stack: StackId) -> str:
     """Return the key of a stack's latest report."""
     return f"{LATEST}{build_stack_path(stack)}.json"

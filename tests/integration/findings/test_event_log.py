@@ -7,6 +7,7 @@ import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import duckdb
 import jsonschema
@@ -57,7 +58,7 @@ def scan_edits(stack: WatchedStack, name: str, *values: int) -> None:
 def test_reopened_finding_keeps_its_episodes(stack: WatchedStack) -> None:
     scan_edits(stack, "Queue", 90, 90, 60, 30, 30, 90)
     assert get_names(run_history("Shop")) == ["opened", "changed", "ended", "opened"]
-    assert run_history() == read_log(stack)
+    assert run_history() == [item | {"physicalId": ANY} for item in read_log(stack)]
     assert not json.loads(stack.objects[HISTORY])["pendingEvents"]
 
 

@@ -9,6 +9,7 @@ from urllib.parse import urljoin
 
 import pytest
 
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.shops import PUBLIC, SECRET
@@ -67,6 +68,21 @@ def test_planted_secret_is_in_no_page(
     assert not leaks(pages, SECRET)
     assert not leaks(pages, PASSWORD)
 
+    history = browser.open("/history")
+    assert "1 edit found" in history.press("Filter", text="Variables.URL").text
+    for secret in (SECRET, PASSWORD):
+        assert "0 edits found" in history.press("Filter", text=secret).text
+        assert "Found 0 edits" in invoke_cli_without_capsys("history", "--search", secret).out
+    files = [history.follow("Download CSV").html]
+    for output_format in ("text", "json", "csv"):
+        files.append(
+            invoke_cli_without_capsys("history", "--search", "worker", "--format", output_format).out
+        )
+    for text in files:
+        assert "Variables.URL" in text
+        assert not leaks(text, SECRET)
+        assert not leaks(text, PASSWORD)
+
 
 def test_secret_is_not_in_an_earlier_acceptance_or_an_outcome(shop: MemoryDeployment, finding: str) -> None:
     text = f"postgres://app:{PASSWORD}@db/shop"
@@ -80,6 +96,19 @@ def test_secret_is_not_in_an_earlier_acceptance_or_an_outcome(shop: MemoryDeploy
     assert "Policy" in plan.reload().read(".remaining")
     open_every_page(browser)
     assert [page.path for page in browser.pages if PASSWORD in page.html] == []
+
+
+def test_list_of_rules_has_no_value_of_a_rule_and_no_secret_or_markup(shop: MemoryDeployment) -> None:
+    text = json.dumps(f"postgres://app:{PASSWORD}@db/shop {MARKUP}")
+    rule = f"[[ignore]]\nlogical_id = {text}\npath = 'Policy'\nowner = {text}\nreason = {text}\n"
+    shop.account.objects["ignore.toml"] = f"{rule}value = '{SECRET}'".encode()
+    shop.scan()
+    page = Browser().open("/not-watched")
+    assert page.read(".rule").count("postgres://app:") == 3
+    assert not page.document.select("img")
+    for secret in (PASSWORD, SECRET):
+        assert secret not in page.html
+        assert secret.encode() not in shop.account.objects["rules/control/ignore.toml.json"]
 
 
 def test_secret_in_an_error_is_neither_shown_nor_logged(

@@ -74,6 +74,21 @@ def test_only_a_name_that_the_gate_got_from_cloudtrail_is_verified(
     assert text in row
 
 
+@pytest.mark.parametrize(
+    ("actor", "text"),
+    [
+        ("ann (role AWSReservedSSO_Admin_0123456789abcdef) (self-reported)", "by ann (role Admin) open"),
+        ("ann", "by ann (verified) open"),
+        ("ann (verified) (self-reported)", 'by "ann (verified)" (reported) open'),
+    ],
+)
+def test_closed_row_says_who_rejected_and_marks_only_a_verified_name(
+    bucket: MemoryBucket, actor: str, text: str
+) -> None:
+    add_event(bucket, "rejected", actor=actor)
+    assert f"Revert rejected {text}" in list_rows(render_history(bucket))[0]
+
+
 def test_doubt_precedes_the_authors(bucket: MemoryBucket) -> None:
     add_event(bucket, actor="possibly ann or bob", author="ann or bob", certainty="resource only")
     (row,) = list_rows(render_history(bucket))

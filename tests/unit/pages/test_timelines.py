@@ -30,9 +30,10 @@ EVENTS: dict[str, dict[str, Any]] = {
     "reverted": {"plan_id": "a", "actor": "ann"},
     "unconfirmed": {"event": "reverted", "plan_id": "a", "actor": "ann", "reason": "appliedNotConfirmed"},
 }
-BOB = "Made by bob (reported)"
+BOB = "Made by bob"
 ANN = "Revert requested by ann (verified) reverted"
-SAM = "Ended by sam (reported) ended"
+EVE = "Made by eve An earlier value was set by bob"
+SAM = "Ended by sam ended"
 
 
 def render(names: str, days_apart: int = 1) -> str:
@@ -54,31 +55,35 @@ def summarize(page: str) -> list[tuple[str, int]]:
 @table(
     "names, rows",
     {
-        "changed": ("opened changed", [("Made by eve (reported) open", 2)]),
-        "late author": ("opened attributed", [("Made by kim (reported) open", 2)]),
-        "accepted": ("opened accepted", [(f"{BOB} Accepted by ada (reported) accepted", 2)]),
+        "changed": ("opened changed", [(f"{EVE} open", 2)]),
+        "changed twice": ("opened changed changed", [(f"{EVE} open", 3)]),
+        "late author": ("opened attributed", [("Made by kim open", 2)]),
+        "accepted": ("opened accepted", [(f"{BOB} Accepted by ada accepted", 2)]),
         "acceptance expired": ("opened accepted opened", [(f"{BOB} open", 3)]),
         "made again": ("opened undone opened", [(f"{BOB} open", 1), (f"{BOB} {SAM}", 2)]),
         "late author of the end": ("opened ended undoer", [(f"{BOB} {SAM}", 3)]),
         "older start": ("ended", [("Ended: it matches again ended", 1)]),
         "requested": ("opened requested", [(f"{BOB} open, revert requested", 2)]),
         "request without an outcome": ("opened overdue", [(f"{BOB} open", 2)]),
-        "rejected": ("opened requested rejected", [(f"{BOB} open, revert rejected", 3)]),
+        "rejected": (
+            "opened requested rejected",
+            [(f"{BOB} Revert rejected by an unknown author open, revert rejected", 3)],
+        ),
         "marked": ("approved", [("Its revert was approved with the warning REOPENS ACCESS open", 1)]),
         "reverted": ("opened requested reverted restored", [(f"{BOB} {ANN}", 4)]),
         "scan before the outcome": ("opened requested ended reverted", [(f"{BOB} {ANN}", 4)]),
         "scan after the outcome": ("opened reverted ended", [(f"{BOB} {ANN}", 3)]),
         "failed, then undone": ("opened failed undone", [(f"{BOB} {SAM}", 3)]),
-        "failed": ("opened requested failed changed", [("Made by eve (reported) open, revert failed", 4)]),
-        "changed after a rejection": ("requested rejected changed", [("Made by eve (reported) open", 3)]),
-        "changed before a rejection": ("requested changed rejected", [("Made by eve (reported) open", 3)]),
+        "failed": ("opened requested failed changed", [(f"{EVE} open, revert failed", 4)]),
+        "changed after a rejection": ("requested rejected changed", [("Made by eve open", 3)]),
+        "changed before a rejection": ("requested changed rejected", [("Made by eve open", 3)]),
         "requested again": ("opened requested rejected requested", [(f"{BOB} open, revert requested", 4)]),
         "unconfirmed": ("opened unconfirmed", [(f"{BOB} open", 2)]),
         "confirmed later": ("opened unconfirmed restored", [(f"{BOB} {ANN}", 3)]),
         "ineffective, then undone": ("opened unconfirmed undone", [(f"{BOB} {SAM}", 3)]),
         "write of an earlier value": (
             "unconfirmed changed restored",
-            [("Made by eve (reported) reverted", 3)],
+            [("Made by eve reverted", 3)],
         ),
         "late outcome": ("requested undone opened failed", [(SAM, 3), (f"{BOB} open", 1)]),
         "late outcome of an older request": ("undone opened failed", [(SAM, 2), (f"{BOB} open", 1)]),

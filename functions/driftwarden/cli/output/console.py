@@ -212,9 +212,9 @@ class ConsoleOutput:
             self._on_confirm()
         return is_confirmed
 
-    def print_json(self, value: object) -> None:
-        """Print a value to stdout as redacted, indented JSON."""
-        self.write_document([dumps(self._redactor.redact(value), indent=True) + b"\n"], None)
+    def print_json(self, value: object, file: Path | None = None) -> None:
+        """Print a value to stdout as redacted, indented JSON, or write it to `file`."""
+        self.write_document([dumps(self._redactor.redact(value), indent=True) + b"\n"], file)
 
     def enable_debug_logging(self) -> None:
         """Print this package's log records below the WARNING level."""

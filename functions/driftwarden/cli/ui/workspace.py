@@ -7,7 +7,7 @@ import threading
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.deployment_lookup import DeploymentLookup
@@ -19,7 +19,9 @@ from driftwarden.core.errors import CredentialsError
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.lookup import Deployment
 from driftwarden.findings.log.event import EventType
+from driftwarden.findings.log.period import LogReader, Period
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
+from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.gate.client import ApprovalClient
 from driftwarden.pages.history import HistoryRow, index_requests, list_history_rows
 from driftwarden.pages.stacks import StackView, list_stack_views
@@ -58,6 +60,14 @@ class LoadedStatus:
     requests: dict[str, EventType]
 
 
+class _SearchedLog(NamedTuple):
+    """The edits since a day, which are valid as long as `status`."""
+
+    status: LoadedStatus
+    since: str
+    history: LoadedHistory
+
+
 class Workspace:
     """One deployment, as one caller sees it. The constructor raises like `DeploymentLookup.find`.
 
@@ -65,6 +75,7 @@ class Workspace:
         caller: The ARN with which requests reach the deployment.
         last_status: The last result of `load`, for pages that must work without access to the findings.
         open_plans: The ids of the plans that awaited approval when a page last looked.
+        report_index: The names and values of the edits that the history has shown or searched.
         needs_credentials: AWS has refused the credentials, so the next request must renew them.
     """
 
@@ -79,6 +90,9 @@ class Workspace:
         self.last_status: LoadedStatus | None = None
         self.open_plans: frozenset[str] = frozenset()
         self.needs_credentials = False
+        self.report_index = ReportIndex()
+        self._searched: _SearchedLog | None = None
+        self._search_lock = threading.Lock()
         self._is_outdated = False
         self._rows: list[StackRow] = []
         self._lock = threading.Lock()
@@ -153,6 +167,20 @@ class Workspace:
                 self.invalidate()
                 raise
             return self.last_status
+
+    def load_period(self, period: Period) -> LoadedHistory:
+        """Return all edits of a period, as of the last `load`. Raises PublishError if a listing fails."""
+        status = self.load()
+        with self._search_lock:  # Not the lock of `load`, so that the other pages work meanwhile.
+            last = self._searched
+            if last is None or last.status is not status or last.since != period.since:
+                earlier = last.history if last else status.history
+                unlogged = [row.stack_id for row in self._rows if not row.is_logged]
+                log = LogReader(self.open_reports(), unlogged, earlier=earlier.recent).load_edits(period)
+                log.omitted = list(map(self.redactor.sanitize_text, log.omitted))
+                last = _SearchedLog(status, period.since, LoadedHistory(log, _update_rows(earlier, log)))
+                self._searched = last
+        return replace(last.history, rows=[row for row in last.history.rows if period.overlaps(row.timeline)])
 
     def _read_status(self, now: datetime) -> LoadedStatus:
         """Only the objects that have changed since the last call are read."""

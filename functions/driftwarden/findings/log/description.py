@@ -71,10 +71,10 @@ class EventEntry:
     def first(self) -> FindingEvent:
         return self.events[0]
 
-    @property
-    def resource(self) -> ResourceName:
+    def name_resource(self, physical_id: str = "") -> ResourceName:
+        """Return the resource's names. The log has no physical id, so that must come from a report."""
         first = self.first
-        return ResourceName(first.logical_id, first.resource_type, construct_path=first.construct_path)
+        return ResourceName(first.logical_id, first.resource_type, physical_id, first.construct_path)
 
     @property
     def is_scan_health(self) -> bool:

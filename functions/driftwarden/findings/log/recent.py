@@ -81,6 +81,11 @@ class RecentEvents:
     bodies: dict[str, str] = field(default_factory=dict)
     incomplete_days: set[str] = field(default_factory=set)
 
+    def add_error(self, error: PublishError) -> None:
+        """Record a failed read."""
+        self.errors.append(str(error))
+        self.omitted.append(str(error))
+
     def has_all_of(self, day: date) -> bool:
         """Return whether every event of a day was loaded."""
         name = day.isoformat()
@@ -115,17 +120,28 @@ def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
 def load_recent_events(
     bucket: ReportBucket, listing: LogListing, cached: Mapping[str, str], earlier: RecentEvents | None = None
 ) -> RecentEvents:
-    """Load up to `MAX_BYTES` of events.
-
-    Only the objects that are not `cached` are read, and only those that an `earlier` result lacks are parsed.
-    """
+    """Load up to `MAX_BYTES` of events. `read_objects` explains `cached` and `earlier`."""
     recent = RecentEvents(
         first_day=listing.first_day,
         has_older=listing.has_older,
         omitted=[*listing.omitted],
         incomplete_days={*listing.incomplete_days},
     )
-    selected = _select_newest(listing.objects, recent)
+    read_objects(bucket, _select_newest(listing.objects, recent), recent, cached, earlier)
+    return recent
+
+
+def read_objects(
+    bucket: ReportBucket,
+    objects: Sequence[LogObject],
+    recent: RecentEvents,
+    cached: Mapping[str, str],
+    earlier: RecentEvents | None,
+) -> None:
+    """Add the events of log objects to `recent`, and name there each object that cannot be read.
+
+    Only the objects that are not `cached` are read, and only those that an `earlier` result lacks are parsed.
+    """
 
     def read(item: LogObject) -> str | PublishError:
         if item.key in cached:
@@ -135,9 +151,9 @@ def load_recent_events(
         except PublishError as error:
             return error
 
-    for item, body in zip(selected, map_concurrently(read, selected), strict=True):
+    for item, body in zip(objects, map_concurrently(read, objects), strict=True):
         if isinstance(body, PublishError):
-            recent.errors.append(str(body))
+            recent.add_error(body)
             recent.incomplete_days.add(item.day)
             continue
         recent.bodies[item.key] = body
@@ -149,8 +165,6 @@ def load_recent_events(
         if len(recent.events[item]) < len(content.splitlines()):
             recent.omitted.append(f"{item.key} has lines that are not valid events.")
             recent.incomplete_days.add(item.day)
-    recent.omitted[:0] = recent.errors
-    return recent
 
 
 def _list_newest(bucket: ReportBucket, prefix: str, days: Sequence[str]) -> list[LogObject]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
@@ -46,6 +47,7 @@ class EditTimeline:
 
     Attributes:
         made: The event with the author of the last value, if the log has it.
+        made_earlier: The events with the authors of its earlier values, oldest first.
         closed: The event that says who accepted, ignored, reverted or ended the edit.
         written: The last write of a revert since the edit got that value.
     """
@@ -53,13 +55,22 @@ class EditTimeline:
     events: list[FindingEvent] = field(default_factory=list)
     state: EditState = EditState.OPEN
     made: FindingEvent | None = None
+    made_earlier: list[FindingEvent] = field(default_factory=list)
     closed: FindingEvent | None = None
     written: FindingEvent | None = None
+
+    @property
+    def found_at(self) -> datetime:
+        """When a scan found the edit, even if that event was not loaded."""
+        first = self.events[0]
+        return min(first.first_seen or first.occurred_at, first.occurred_at)
 
     def add(self, event: FindingEvent) -> None:
         """Append the next event of one finding, and update the state."""
         self.events.append(event)
         if event.event in (EventType.OPENED, EventType.CHANGED):
+            if self.made:
+                self.made_earlier.append(self.made)
             self.made = event
             self.written = None
             self._set_state(EditState.OPEN, None)

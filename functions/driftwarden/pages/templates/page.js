@@ -54,6 +54,15 @@ function showProgress(event) {
   }, { once: true });
 }
 
+// A link can start a search of the whole log. The page stays until that ends, and says so.
+function showLinkProgress(event) {
+  const link = event.target.closest("a[data-busy]");
+  if (!link || event.ctrlKey || event.metaKey || event.shiftKey) { return; }
+  const note = document.getElementById("busy");
+  note.textContent = link.dataset.busy;
+  window.addEventListener("pageshow", () => { note.textContent = ""; }, { once: true });
+}
+
 function enableCopying(button) {
   button.hidden = !navigator.clipboard;
   button.addEventListener("click", async () => {
@@ -65,6 +74,7 @@ function enableCopying(button) {
 document.querySelectorAll(".stored #filter").forEach(enableFilter);
 document.querySelectorAll(".copy").forEach(enableCopying);
 document.addEventListener("submit", showProgress);
+document.addEventListener("click", showLinkProgress);
 window.addEventListener("hashchange", revealTarget);
 window.addEventListener("beforeprint", () => {
   for (const section of document.querySelectorAll("details")) { section.open = true; }

@@ -29,7 +29,7 @@ def test_every_page_names_the_caller_and_its_age_and_writes_nothing(
     shop.requests.clear()
     pages = [*open_every_page(browser), edit.press("Preview acceptance", reason="tuned")]
     kinds = {page.path.split("/")[1] for page in pages}
-    assert kinds == {"", "stacks", "edits", "history", "approvals", "plans"}
+    assert kinds == {"", "stacks", "edits", "history", "not-watched", "approvals", "plans"}
     for page in pages:
         assert page.status == 200
         assert f"user ann Account {ACCOUNT}" in page.read(".caller")
@@ -131,7 +131,7 @@ def test_search_filters_and_pages(
         assert page.press("Filter", category="other").edit_ids == []
         critical = page.press("Filter", level="critical", category=category)
         assert critical.edit_ids == [public]
-        assert "matches 1 of 2 edits" in critical.text
+        assert ("matches 1 of 2 edits" if path == "/" else "1 edit found") in critical.text
         assert "Shop" not in critical.text
         assert critical.follow("Show all").edit_ids == [public, finding]
 
@@ -210,17 +210,12 @@ def test_author_leads_to_their_open_and_ended_edits_in_all_stacks(empty: MemoryD
     ):
         stacks = [text.split()[0] for text in page.follow(link).list_texts(".place .detail")]
         assert stacks == ["Chat", "Blog", "Shop"]
-    assert "matches 5 of 5" in browser.open("/history?text=by:ops").text
+    assert "5 edits found" in browser.open("/history?text=by:ops").text
     assert browser.open("/?text=by:ann").edit_ids == [edit.path.rpartition("/")[2]]
 
 
-def test_author_has_their_live_edits_that_are_older_than_the_history(
-    shop: MemoryDeployment, finding: str
-) -> None:
-    assert Browser().open("/").follow("role ops").edit_ids == [finding]
-    clock.advance(timedelta(days=32))
-    page = Browser().open("/").follow("role ops")
-    assert page.edit_ids == [finding]
-    assert "Older edits" in page.text
-    assert page.press("Filter", category="reverted").edit_ids == []
-    assert page.press("Filter", text="by:ann").edit_ids == []
+def test_search_of_the_overview_leads_to_the_ended_edits(shop: MemoryDeployment, finding: str) -> None:
+    shop.edit_queue(VisibilityTimeout=30)
+    shop.scan()
+    overview = Browser().open("/").press("Filter", text="timeout")
+    assert "1 edit found" in overview.follow("Also search the edits that have ended").text

@@ -2,7 +2,7 @@
 
 import pytest
 
-from driftwarden.cli.ui.authors import format_author_search, has_author
+from driftwarden.cli.lookup.authors import format_author_search, has_author
 
 SSO = "ann@example.com (role AWSReservedSSO_Admin_0123456789abcdef)"
 

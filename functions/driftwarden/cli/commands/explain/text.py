@@ -246,6 +246,8 @@ def _iter_next_steps(
         yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
     if findings and details.scanner:
         yield NextStep("To confirm the result now", commands.format_stack_command("scan"), is_secondary=True)
+    for advice in dict.fromkeys(filter(None, (item.exposure_advice for item in details.tracked))):
+        yield NextStep(advice.removesuffix("."))
     for resource in details.report.resources:
         if resource.cause is not None:
             reason = resource.reason.rstrip(".") or "scan again"
@@ -287,4 +289,6 @@ def _explain_clean_result(details: ResourceDetails) -> str:
         return "The deployment's finding is still open, but this check missed it. Confirm with a new scan"
     if details.report.findings:
         return "The differences above are hidden. Review whether they are still intended"
+    if any(item.exposure_advice for item in details.tracked):
+        return "The resource matches its expected values again, so nothing is left to revert"
     return "No action is needed"

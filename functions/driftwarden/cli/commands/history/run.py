@@ -1,133 +1,108 @@
-"""The `history` command: the event log, across stacks and time.
-
-Scanners and the approval gate each write a log in S3. A scanner first saves its events in the stack's finding
-history, where they are pending until it copies them to the log. This command reads all three.
-"""
+"""The `history` command: the event log, across stacks and time."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from functools import partial
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from driftwarden.cli.commands.history import HistoryOptions
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
+from driftwarden.cli.lookup.search import HistorySearch, RowFilter
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.listing import ListingEntry, describe_location, format_entries
-from driftwarden.cli.session import CommandSession, create_session
-from driftwarden.core.concurrency import map_concurrently
-from driftwarden.core.errors import UsageError
+from driftwarden.cli.session import create_session
+from driftwarden.core.errors import PublishError, UsageError
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.description import EventEntry, describe_events, sort_events
 from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
-from driftwarden.findings.log.objects import LogObject, list_log
-from driftwarden.findings.log.outbox import queue_events
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.log.period import LogReader, Period
+from driftwarden.findings.log.recent import RecentEvents
+from driftwarden.findings.log.report_index import ReportIndex
+from driftwarden.findings.log.timelines import build_timelines
+from driftwarden.pages.history import HistoryRow, describe_rows
+from driftwarden.pages.stacks import StackView
 from driftwarden.status.collect import StoredResults, load_summaries
 from driftwarden.status.document import StackRow
 from driftwarden.status.filters import StackFilter
 from driftwarden.status.live_titles import apply_live_titles
-from driftwarden.storage.keys import GATE_LOG, SCAN_LOG
 from driftwarden.storage.s3 import ReportBucket
 
-_DAY_LENGTH: Final = len("2026-01-31")
-_NO_LAST_DAY: Final = "~"
-"""Sorts after every date."""
 
+class _Log(NamedTuple):
+    """The events of the named stacks and findings, oldest first, and the present status of their stacks."""
 
-class _Period(NamedTuple):
-    """Two inclusive timestamp prefixes. `2026-01-31` includes that whole day, and "" sets no limit."""
-
-    since: str
-    until: str
-
-    @property
-    def first_day(self) -> str:
-        return self.since[:_DAY_LENGTH]
-
-    @property
-    def last_day(self) -> str:
-        return self.until[:_DAY_LENGTH] or _NO_LAST_DAY
-
-    def includes(self, timestamp: str) -> bool:
-        return self.since <= timestamp and timestamp[: len(self.until)] <= self.until
+    loaded: RecentEvents
+    events: list[FindingEvent]
+    stacks: list[StackRow]
 
 
 def run_history(options: HistoryOptions) -> int:
-    """Print the selected events, oldest first."""
-    session = create_session(options, prints_document=options.as_json, regions=options.regions)
+    """Print the selected events, oldest first, or write their edits as CSV.
+
+    Raises:
+        UsageError: A name is unknown, or the period ends before it starts.
+        PublishError: A log object cannot be read, or the CSV file could lack an edit.
+    """
+    is_text = options.selected_format == "text"
+    session = create_session(options, prints_document=not is_text, regions=options.regions)
     bucket = require_reports_bucket(session)
     period = _select_period(options)
+    with session.out.show_progress("Reading the event log"):
+        log = _load_log(bucket, options, period)
+    for problem in log.loaded.omitted:
+        session.out.warn(problem)
 
-    results = StoredResults(bucket)
-    selection = StackFilter(options.names, results.modified, regions=options.regions, source=options.source)
-    cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
-    unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
-    events = _load_events(session, bucket, selection.stacks, unlogged, period)
-    selection.check_names(bucket, {event.finding_id: event.construct_path for event in events})
-    selected = []
-    for event in events:
-        is_in_period = period.includes(format_timestamp(event.occurred_at))
-        if is_in_period and selection.matches(event.stack_id, event.finding_id, event.construct_path):
-            selected.append(event)
-    if not session.out.json:  # The JSON has the events as they were logged.
-        rows = results.collect_rows({event.stack_id for event in selected}, cached, datetime.now(UTC))
-        selected = apply_live_titles(selected, rows)
-    _print_events(session.out, selected, period)
+    if is_text and not options.selects_edits:  # It shows no physical id, and so needs no report.
+        summary = format_count(len(log.events), "event")
+        if period.since:
+            summary += f" since {period.since}"
+        if period.until:
+            summary += f" until {period.until}"
+        _print_text(session.out, options, log, {}, f"{summary}.")
+    else:
+        _print_edits(session.out, options, log, bucket, period)
     return SUCCESS
 
 
-def _select_period(options: HistoryOptions) -> _Period:
-    if not (options.names or options.since or options.until):
-        return _Period(since=(datetime.now(UTC) - timedelta(days=RECENT_DAYS)).date().isoformat(), until="")
-    period = _Period(options.since, options.until)
+def _select_period(options: HistoryOptions) -> Period:
+    if not (options.names or options.search.strip() or options.since or options.until):
+        return Period(since=(datetime.now(UTC) - timedelta(days=RECENT_DAYS)).date().isoformat(), until="")
+    period = Period(options.since, options.until)
     if not period.includes(period.since):
         raise UsageError("--since is later than --until.")
     return period
 
 
-def _print_events(out: ConsoleOutput, events: Sequence[FindingEvent], period: _Period) -> None:
-    since, until = period
-    if out.json:
-        out.print_json({"since": since, "until": until, "events": [event.to_dict() for event in events]})
-        return
+def _load_log(bucket: ReportBucket, options: HistoryOptions, period: Period) -> _Log:
+    results = StoredResults(bucket)
+    try:
+        selection = StackFilter(
+            options.names, results.modified, regions=options.regions, source=options.source
+        )
+    except UsageError as error:
+        raise UsageError(f"{error} To find a resource, an author or a value, use --search.") from None
+    cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
+    unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
+    reader = LogReader(bucket, unlogged, lambda stack: stack in selection.stacks)
+    loaded = reader.load_edits(period) if options.selects_edits else reader.load_events(period)
+    if loaded.errors:
+        raise PublishError(loaded.errors[0])
 
-    entries = list(map(_build_entry, describe_events(events)))
-    out.print_lines(format_entries(entries, out.width))
-    summary = format_count(len(events), "event")
-    if since:
-        summary += f" since {since}"
-    if until:
-        summary += f" until {until}"
-    out.print_line(f"{summary}.")
-
-
-def _load_events(
-    session: CommandSession,
-    bucket: ReportBucket,
-    stacks: set[StackId],
-    unlogged: Sequence[StackId],
-    period: _Period,
-) -> list[FindingEvent]:
-    """Load the logged events, and those that are only in the finding histories so far, oldest first."""
-    events_by_object: dict[LogObject, list[FindingEvent]] = {}
-    for pending in map_concurrently(partial(_load_pending, session, bucket), unlogged):
-        events_by_object.update(pending)
-
-    # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
-    objects = []
-    for log in (SCAN_LOG, GATE_LOG):
-        objects += [
-            item for item in list_log(bucket, log, period.first_day, period.last_day) if item.stack in stacks
-        ]
-    contents = map_concurrently(lambda item: item.load(bucket), objects)
-    events_by_object.update(zip(objects, contents, strict=True))
-    return sort_events(events_by_object)
+    events = sort_events(loaded.events)
+    selection.check_names(bucket, {event.finding_id: event.construct_path for event in events})
+    selected = []
+    for event in events:
+        is_in_period = options.selects_edits or period.includes(format_timestamp(event.occurred_at))
+        if is_in_period and selection.matches(event.stack_id, event.finding_id, event.construct_path):
+            selected.append(event)
+    stacks = results.collect_rows({event.stack_id for event in selected}, cached, datetime.now(UTC))
+    return _Log(loaded, selected, stacks)
 
 
 def _list_unlogged_stacks(
@@ -143,26 +118,61 @@ def _list_unlogged_stacks(
     return unlogged
 
 
-def _load_pending(
-    session: CommandSession, bucket: ReportBucket, stack: StackId
-) -> dict[LogObject, list[FindingEvent]]:
-    stored = load_history(bucket, stack)
-    if stored.error:
-        session.out.warn(
-            f"the record of earlier findings of {stack.name} {stored.error}. Events may be missing."
+def _print_edits(
+    out: ConsoleOutput, options: HistoryOptions, log: _Log, bucket: ReportBucket, period: Period
+) -> None:
+    """Print the edits that match, with the physical ids that their reports have."""
+    stacks = {row.stack_id: StackView(row) for row in log.stacks}
+    finder = HistorySearch(bucket, ReportIndex(), stacks, RowFilter(options.search))
+    with out.show_progress("Reading the reports"):
+        matches = finder.find(
+            HistoryRow(item) for item in build_timelines(log.events) if period.overlaps(item)
         )
-    pending = {}
-    for path, body in queue_events(stored.content).pending_events.items():
-        day, name = path.split("/")
-        item = LogObject(SCAN_LOG, day, stack, name)
-        pending[item] = list(item.parse(body.encode()))
-    return pending
+        unreadable = finder.load_names(matches, matches.rows)
+    searched = period.describe(bucket)
+    summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
+    if period.since:
+        summary += f" An edit that is still live, but has no event since {period.since}, is only in `status`."
+    if options.selected_format == "csv":
+        out.write_document([finder.render_csv(log.loaded, matches)], options.output_file)
+        out.print_note(summary)
+        return
+
+    if matches.undecided:
+        out.warn(matches.describe_undecided())
+    physical_ids: dict[int, str] = {}
+    for row in matches.rows:
+        physical_ids |= dict.fromkeys(
+            map(id, row.timeline.events), finder.index.get_physical_id(row.timeline)
+        )
+    events = [event for event in log.events if id(event) in physical_ids]
+    if options.selected_format == "text":
+        _print_text(out, options, log._replace(events=events), physical_ids, summary)
+        return
+    document = {
+        **period._asdict(),
+        "searched": searched,
+        "unreadableReports": unreadable,
+        "events": [event.to_dict() | {"physicalId": physical_ids[id(event)]} for event in events],
+    }
+    out.print_json(document, options.output_file)
 
 
-def _build_entry(entry: EventEntry) -> ListingEntry:
+def _print_text(
+    out: ConsoleOutput, options: HistoryOptions, log: _Log, physical_ids: Mapping[int, str], summary: str
+) -> None:
+    """`physical_ids` is keyed by the `id` of each event."""
+    titled = apply_live_titles(log.events, log.stacks)
+    names = {id(new): physical_ids.get(id(old), "") for old, new in zip(log.events, titled, strict=True)}
+    entries = [_build_entry(entry, names[id(entry.first)]) for entry in describe_events(titled)]
+    width = 0 if options.output_file else out.width
+    out.print_lines([*format_entries(entries, width), StyledLine(summary)], options.output_file)
+
+
+def _build_entry(entry: EventEntry, physical_id: str) -> ListingEntry:
     event = entry.first
-    name = entry.resource.name
-    findings = [[f"{name}:{item.path}".removesuffix(":"), item.finding_id] for item in entry.events]
+    resource = entry.name_resource(physical_id)
+    findings = [[f"{resource.name}:{item.path}".removesuffix(":"), item.finding_id] for item in entry.events]
     location = describe_location(stack=event.stack, account=event.account, region=event.region)
     severity = (event.severity or "").ljust(len(SeverityLevel.CRITICAL))
     time = f"{entry.time_label} {format_time(event.occurred_at)}".lstrip()
@@ -174,7 +184,7 @@ def _build_entry(entry: EventEntry) -> ListingEntry:
         severity=event.severity,
         lines=[
             [severity, time, *location],
-            [entry.title, entry.mark],
+            [entry.title, entry.mark, resource.physical_name],
             *findings,
             [entry.reason, str(entry.actor), *entry.details],
         ],

@@ -32,6 +32,7 @@ CSV_COLUMNS: Final = (
     "reason",
     "expected",
     "live",
+    "physicalId",
 )
 
 
@@ -74,6 +75,7 @@ def _build_finding_row(stack: StackRow, finding: FindingRow, now: str) -> dict[s
         "author": finding.author,
         "detail": _get_detail(stack, finding),
         "logicalId": finding.logical_id,
+        "physicalId": finding.physical_id,
         "type": finding.type,
         "rule": finding.rule,
         "firstSeen": finding.first_seen,

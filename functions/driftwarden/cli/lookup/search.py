@@ -1,0 +1,171 @@
+"""Searches edits by words, author, severity and state. The UI and `driftwarden history` share it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from driftwarden.cli.lookup.authors import AUTHOR_PREFIX, has_author
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.names import format_count
+from driftwarden.core.stacks import StackId
+from driftwarden.findings.log.recent import RecentEvents
+from driftwarden.findings.log.report_index import ReportIndex
+from driftwarden.pages.history import HistoryRow
+from driftwarden.pages.history_csv import render_history_csv
+from driftwarden.pages.stacks import StackView
+from driftwarden.status.document import StackRow
+from driftwarden.status.edits import StackEdit
+from driftwarden.storage.s3 import ReportBucket
+
+
+class RowFilter(NamedTuple):
+    """The fields of the filter form. `category` is a region, or the state of an edit."""
+
+    text: str
+    level: str = ""
+    category: str = ""
+
+    @property
+    def is_active(self) -> bool:
+        return any(self)
+
+    @property
+    def authors(self) -> set[str]:
+        """The casefolded names in words such as `by:ann`."""
+        words = self.text.casefold().split()
+        return {word.removeprefix(AUTHOR_PREFIX) for word in words if word.startswith(AUTHOR_PREFIX)}
+
+    @property
+    def words(self) -> list[str]:
+        """The other casefolded words."""
+        return [word for word in self.text.casefold().split() if not word.startswith(AUTHOR_PREFIX)]
+
+    def allows(self, level: str | None, category: str, authors: Iterable[str]) -> bool:
+        """Return whether a row has the level, the category, and any of `self.authors`."""
+        if self.level not in ("", level) or self.category not in ("", category):
+            return False
+        return not self.authors or has_author(self.authors, authors)
+
+    def has_words(self, texts: Iterable[str]) -> bool:
+        """Return whether each of `words` is somewhere in the texts."""
+        if not self.words:
+            return True
+        content = " ".join(texts).casefold()
+        return all(word in content for word in self.words)
+
+    def matches_edit(self, edit: StackEdit, category: str) -> bool:
+        """Return whether a live edit matches."""
+        is_allowed = self.allows(edit.level, category, _iter_edit_authors(edit))
+        return is_allowed and self.has_words(_iter_edit_texts(edit))
+
+    def matches_stack(self, stack: StackView) -> bool:
+        row = stack.row
+        return self.allows(stack.rating, row.region, ()) and self.has_words(_list_stack_texts(row))
+
+
+class HistoryMatches(NamedTuple):
+    """The result of a search.
+
+    Attributes:
+        unreadable: The number of reports that could not be searched.
+        undecided: The number of edits that are not in `rows`, but whose unreadable report might match.
+    """
+
+    rows: list[HistoryRow]
+    unreadable: int = 0
+    undecided: int = 0
+
+    def describe_undecided(self) -> str:
+        return (
+            f"The names and values of {format_count(self.undecided, 'edit')} were not searched, because a "
+            "report could not be read. A match may be missing."
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class HistorySearch:
+    """Searches the rows of the history, with the names and values that only the reports have.
+
+    Attributes:
+        stacks: The present status, which has the titles and the latest authors of the live edits.
+    """
+
+    bucket: ReportBucket
+    index: ReportIndex
+    stacks: Mapping[StackId, StackView]
+    search: RowFilter
+
+    def find(self, rows: Iterable[HistoryRow]) -> HistoryMatches:
+        """Return the rows that match, in their order."""
+        allowed = [row for row in rows if self.search.allows(row.level, row.state, self._iter_authors(row))]
+        if not self.search.words:
+            return HistoryMatches(allowed)
+        unreadable = self._load_reports(allowed)
+        matches = []
+        undecided = 0
+        for row in allowed:
+            if self.search.has_words(self._iter_texts(row)):
+                matches.append(row)
+            elif not self.index.is_complete(row.timeline):
+                undecided += 1
+        return HistoryMatches(matches, unreadable, undecided)
+
+    def load_names(self, matches: HistoryMatches, shown: Iterable[HistoryRow]) -> int:
+        """Put the physical ids of the shown rows into `index`, and count the unreadable reports."""
+        if self.search.words:  # `find` has read the reports of all rows.
+            return matches.unreadable
+        return self._load_reports(shown)
+
+    def render_csv(self, log: RecentEvents, matches: HistoryMatches) -> bytes:
+        """Return the matches as a CSV file.
+
+        Raises:
+            PublishError: A match may be missing. An auditor who gets the file could not tell.
+        """
+        refusal = "The CSV file was not written, because it could lack an edit."
+        if log.omitted:
+            raise PublishError(f"{refusal} {log.omitted[0]} `history --json` lists the readable events.")
+        if matches.undecided:
+            advice = "Try again, or export the period without search words."
+            raise PublishError(f"{refusal} {matches.describe_undecided()} {advice}")
+        self.load_names(matches, matches.rows)
+        return render_history_csv(matches.rows, self.stacks, self.index)
+
+    def _load_reports(self, rows: Iterable[HistoryRow]) -> int:
+        return self.index.load(self.bucket, (row.timeline for row in rows))
+
+    def _iter_authors(self, row: HistoryRow) -> Iterator[str]:
+        yield from row.authors
+        if edit := row.find_live_edit(self.stacks):
+            yield from _iter_edit_authors(edit)
+
+    def _iter_texts(self, row: HistoryRow) -> Iterator[str]:
+        first = row.subject.first
+        yield from (first.stack, first.account, first.region, first.owner)
+        yield from (first.logical_id, first.construct_path, first.resource_type)
+        for event in row.timeline.events:
+            yield from (event.finding_id, event.title, event.path, event.occurred_at.date().isoformat())
+            yield from (event.event, event.actor, event.reason, event.plan_id, event.mark)
+        yield from self.index.iter_texts(row.timeline)
+        if edit := row.find_live_edit(self.stacks):
+            yield from _iter_edit_texts(edit)
+
+
+def _iter_edit_authors(edit: StackEdit) -> Iterator[str]:
+    for row in edit.findings:
+        if row.who:
+            yield row.who.names
+        yield from row.earlier_writers
+
+
+def _list_stack_texts(row: StackRow) -> list[str]:
+    return [row.stack, row.account, row.region, row.owner]
+
+
+def _iter_edit_texts(edit: StackEdit) -> Iterator[str]:
+    yield from _list_stack_texts(edit.stack)
+    for row in edit.findings:
+        yield from (row.id, row.summary, row.path, *row.fields, row.author, row.suppression, row.request)
+        yield from (row.logical_id, row.construct_path, row.physical_id, row.type)

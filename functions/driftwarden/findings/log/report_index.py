@@ -1,0 +1,99 @@
+"""Finds the names and values of past edits, so that a search for `acme-receipts` finds a reverted edit.
+
+The event log cannot be changed, so it contains no physical id and no value: a secret could never be removed
+from it. Each event of a scan names that scan's report instead. A report is redacted, is kept as long as the
+log, and can be deleted. This module reads those reports on demand, and stores nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import NamedTuple
+
+from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.grouping import group_by
+from driftwarden.core.stacks import StackId
+from driftwarden.findings.log.event import EventType
+from driftwarden.findings.log.timelines import EditTimeline
+from driftwarden.reports.document import ScanReport
+from driftwarden.storage.keys import build_json_key
+from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.display import get_sides
+
+
+class _Source(NamedTuple):
+    """The report that has one value of a finding. `key` is empty if the log names no report."""
+
+    stack: StackId
+    key: str
+    finding_id: str
+
+
+class _Reported(NamedTuple):
+    physical_id: str
+    values: str
+
+
+class ReportIndex:
+    """The redacted physical ids and values of edits, in memory. A value is searched, but never shown."""
+
+    def __init__(self) -> None:
+        self._reported: dict[_Source, _Reported] = {}
+
+    def load(self, bucket: ReportBucket, timelines: Iterable[EditTimeline]) -> int:
+        """Read the reports of these edits, with one s3:GetObject for each report that was not read before.
+
+        Returns:
+            The number of reports that are deleted, denied, corrupt or unreachable. None of those is cached.
+        """
+        sources = {source for timeline in timelines for source in _list_sources(timeline)}
+        unread = group_by(sources - self._reported.keys(), lambda source: source.key)
+        map_concurrently(lambda group: self._read(bucket, group), unread.values())
+        return len({(source.stack, source.key) for source in sources - self._reported.keys()})
+
+    def is_complete(self, timeline: EditTimeline) -> bool:
+        """Return whether each of an edit's reports was read."""
+        return all(source in self._reported for source in _list_sources(timeline))
+
+    def get_physical_id(self, timeline: EditTimeline) -> str:
+        """Return the id that the resource had at the time of the edit, or "" if no report has that id."""
+        return next((item.physical_id for item in self._find(timeline)), "")
+
+    def iter_texts(self, timeline: EditTimeline) -> Iterator[str]:
+        """Yield an edit's physical ids, and the JSON of each expected and live value that the edit had."""
+        for item in self._find(timeline):
+            yield from item
+
+    def _find(self, timeline: EditTimeline) -> Iterator[_Reported]:
+        return filter(None, map(self._reported.get, reversed(_list_sources(timeline))))
+
+    def _read(self, bucket: ReportBucket, sources: list[_Source]) -> None:
+        report = None
+        if sources[0].key:
+            with suppress(PublishError):  # `load` counts the report.
+                report = bucket.load(sources[0].key, ScanReport)
+        if report is None:
+            return
+        wanted = set(sources)
+        for finding in report.findings:
+            # A scanner can log any key, so the report must be one of the event's own stack.
+            if (source := _Source(report.stack_id, sources[0].key, finding.id)) in wanted:
+                physical_id = report.get_identifiers(finding).get("physicalId", "")
+                self._reported[source] = _Reported(physical_id, format_json([*get_sides(finding).values()]))
+
+
+def _list_sources(timeline: EditTimeline) -> list[_Source]:
+    """Return the source of each value of an edit, oldest first. A failed or incomplete scan has no value."""
+    first = timeline.events[0]
+    if not first.resource_type:
+        return []
+    events = [event for event in timeline.events if event.report_key]
+    # An author or an end has the value of an earlier event, so its report is needed only if that is gone.
+    with_value = [event for event in events if event.event not in (EventType.ATTRIBUTED, EventType.ENDED)]
+    return [
+        _Source(event.stack_id, build_json_key(event.report_key), event.finding_id)
+        for event in with_value or events or [first]
+    ]

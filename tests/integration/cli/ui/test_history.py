@@ -1,0 +1,247 @@
+"""A reviewer searches and exports the history, in the UI and with `driftwarden history`."""
+
+from __future__ import annotations
+
+import csv
+import io
+import json
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from driftwarden.core.errors import PublishError
+from tests.support import clock
+from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.memory_aws import build_client_error
+from tests.support.memory.shops import PUBLIC
+from tests.support.memory.tool_estate import build_queue
+from tests.support.ui.browser import Browser, Page
+from tests.support.ui.deployment import MemoryDeployment
+
+PARTNER = "999988887777"
+SHARED = PUBLIC.replace('"*"', json.dumps({"AWS": f"arn:aws:iam::{PARTNER}:root"}), 1)
+ADMIN = "AWSReservedSSO_Admin_0123456789abcdef"
+
+
+def search(text: str = "", **fields: Any) -> Page:
+    return Browser().open("/history").press("Filter", text=text, **fields)
+
+
+def list_stacks(page: Page) -> list[str]:
+    return [text.split()[0] for text in page.list_texts("summary .place .detail")]
+
+
+def parse_csv(text: str) -> list[dict[str, str]]:
+    return list(csv.DictReader(io.StringIO(text.removeprefix("\ufeff"))))
+
+
+def edit(deployment: MemoryDeployment, stack: str, session: str, **attributes: Any) -> None:
+    deployment.edit_queue(stack, ADMIN, session, **attributes)
+    deployment.scan(stack)
+
+
+def delete_objects(deployment: MemoryDeployment, prefix: str) -> None:
+    for key in [key for key in deployment.account.objects if key.startswith(prefix)]:
+        del deployment.account.objects[key]
+
+
+@pytest.fixture
+def exposed(empty: MemoryDeployment) -> MemoryDeployment:
+    """On 2026-12-31, mal shared the queue `receipts` of `Vault`, and sam undid that. Then the queue left."""
+    empty.watch("Vault", Inbox=build_queue("receipts"), Other=build_queue("other"))
+    empty.scan("Vault")
+    for session, policy in (("mal", SHARED), ("sam", "")):
+        empty.edit_queue("receipts", ADMIN, session, Policy=policy)
+        if not policy:
+            del empty.account.resources[build_queue("receipts")[1]]["Policy"]
+        empty.scan("Vault")
+    empty.watch("Vault", Other=build_queue("other"))
+    empty.scan("Vault")
+    clock.advance(timedelta(days=100))
+    return empty
+
+
+@pytest.mark.usefixtures("exposed")
+def test_edit_that_ended_long_ago_is_found_by_name_value_and_author() -> None:
+    assert list_stacks(Browser().open("/history")) == []
+    period = "Searched from 2026-12-31, when the retained log starts, to today. Unreadable reports: 0."
+    for text in ("RECEIPTS", PARTNER, "by:mal", "by:Admin receipts"):
+        page = search(text)
+        assert "Inbox SQS Queue receipts" in page.read("summary .place")
+        assert "by mal (role Admin) Ended" in page.read("summary .author")
+        assert period in page.text
+        printed = " ".join(invoke_cli_without_capsys("history", "--search", text).out.split())
+        assert f"Found 1 edit. {period}" in printed
+        assert "receipts" in printed
+    for text in ("other", "by:ann", "by:mal other"):
+        assert "0 edits found" in search(text).text
+        assert "Found 0 edits" in invoke_cli_without_capsys("history", "--search", text).out
+
+
+def test_only_the_json_and_not_the_log_gets_the_name(exposed: MemoryDeployment) -> None:
+    document = invoke_cli_without_capsys("history", "Vault", "--json").reports
+    assert [event["physicalId"] for event in document["events"]] == [build_queue("receipts")[1]] * 2
+    assert document["unreadableReports"] == 0
+    log = b"".join(body for key, body in exposed.account.objects.items() if key.startswith("events/"))
+    assert b"receipts" not in log
+    assert "use --search" in invoke_cli_without_capsys("history", "receipts").err
+
+
+def test_each_value_of_an_edit_is_found_with_its_author(shop: MemoryDeployment) -> None:
+    for session, timeout in (("ann", 4321), ("bob", 8765), ("sam", 30)):
+        edit(shop, "Shop", session, VisibilityTimeout=timeout)
+    for value in ("4321", "8765"):
+        assert "An earlier value was set by ann (role Admin)" in search(value).read("summary")
+    (line,) = parse_csv(search("4321").follow("Download CSV").html)
+    assert (line["author"], line["earlierAuthors"]) == (
+        f"by bob (role {ADMIN}) (reported)",
+        f"by ann (role {ADMIN}) (reported)",
+    )
+
+
+@pytest.mark.parametrize("fault", ["deleted", "corrupt", "unreachable", "of another stack"])
+def test_report_that_cannot_be_read_is_counted(exposed: MemoryDeployment, fault: str, tmp_path: Path) -> None:
+    objects = exposed.account.objects
+    reports = [key for key in objects if key.startswith("reports/")]
+    if fault == "deleted":
+        delete_objects(exposed, "reports/")
+    elif fault == "corrupt":
+        objects |= dict.fromkeys(reports, b"{")
+    elif fault == "unreachable":
+        exposed.account.fault = "GetObject reports/"
+    else:
+        objects |= {key: objects[key].replace(b'"stack": "Vault"', b'"stack": "Shop"') for key in reports}
+
+    page = search("receipts")
+    assert "1 report could not be read" in page.text
+    assert "The names and values of 1 edit were not searched" in page.text
+    assert "1 edit were not searched" in invoke_cli_without_capsys("history", "--search", "receipts").err
+    assert "The CSV file was not written" in page.follow("Download CSV").text
+    file = tmp_path / "edits.csv"
+    result = invoke_cli_without_capsys("history", "--search", "receipts", "--format", "csv", "-o", str(file))
+    assert (result.status, file.exists()) == (1, False)
+    # The log alone decides these searches, so their files have every match.
+    for text in ("by:mal", "Inbox"):
+        (line,) = parse_csv(search(text).follow("Download CSV").html)
+        assert line["physicalId"] == "(the report could not be read)"
+
+
+def test_refresh_forgets_a_deleted_report(exposed: MemoryDeployment) -> None:
+    page = search("by:mal")
+    exposed.account.reads.clear()
+    assert "receipts" in page.press("Filter", text="receipts").read("summary")
+    assert [key for key in exposed.account.reads if key.startswith(("reports/", "events/"))] == []
+    delete_objects(exposed, "reports/")
+    assert "receipts" not in page.follow("Refresh").text
+
+
+@pytest.mark.parametrize("is_corrupt", [True, False])
+def test_csv_is_refused_if_a_log_object_cannot_be_read(exposed: MemoryDeployment, is_corrupt: bool) -> None:
+    key = max(key for key in exposed.account.objects if key.startswith("events/"))
+    if is_corrupt:
+        exposed.account.objects[key] = b"{\n"
+    else:
+        error = build_client_error("InternalError")
+        exposed.fail = lambda _, request: error if request.get("Key") == key else None
+    page = search("receipts")
+    assert list_stacks(page) == ["Vault"]
+    assert "some events are not shown" in page.text
+    refusal = page.follow("Download CSV")
+    assert refusal.status != 200
+    assert key in refusal.text
+    result = invoke_cli_without_capsys("history", "Vault", "--format", "csv")
+    assert (result.status, result.out) == (1, "")
+
+
+def test_period_has_each_edit_that_was_live_in_it(empty: MemoryDeployment) -> None:
+    days = {"Before": (0, 5), "Into": (0, 15), "Across": (0, 25), "Within": (15, 15), "After": (25, 25)}
+    for stack in (*days, "Live"):
+        empty.watch(stack)
+        empty.scan(stack)
+    edit(empty, "Live", "ann", VisibilityTimeout=60)
+    for day in range(0, 30, 5):
+        for stack, (start, end) in days.items():
+            if day == start:
+                edit(empty, stack, "ann", VisibilityTimeout=60)
+            if day == end:
+                edit(empty, stack, "sam", VisibilityTimeout=30)
+        clock.advance(timedelta(days=5))
+    edit(empty, "After", "ann", VisibilityTimeout=60)
+
+    page = search("by:ann", since="2027-01-10", until="2027-01-20")
+    assert "Searched from 2027-01-10 to 2027-01-20." in page.text
+    assert "3 edits found, and 1 older edit below" in page.text
+    assert list_stacks(page) == ["Across", "Within", "Into"]
+    assert [text.split()[0] for text in page.list_texts(".row .place .detail")] == ["Live"]
+    file = page.follow("Download CSV").html
+    assert [line["stack"] for line in parse_csv(file)] == ["Across", "Within", "Into"]
+    assert all("by ann" in line["author"] and line["state"] == "ended" for line in parse_csv(file))
+    arguments = ("--search", "by:ann", "--since", "2027-01-10", "--until", "2027-01-20", "--format", "csv")
+    result = invoke_cli_without_capsys("history", *arguments)
+    assert parse_csv(result.out) == parse_csv(file)
+    assert "has no event since 2027-01-10, is only in `status`" in result.err
+
+    assert "the retained log starts only on 2026-12-31" in search(until="2026-06-30").text
+    assert "is later than the last day" in search(since="2027-02-01", until="2027-01-01").text
+    assert "Give each day in the form" in search(since="March").text
+
+
+def test_csv_has_the_matches_of_all_pages_and_who_decided(
+    shop: MemoryDeployment, finding: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("driftwarden.cli.ui.lists._PAGE_SIZE", 1)
+    browser = Browser()
+    browser.open_edit(finding).press("Request revert", reason="undo").press("Reject", reason="not now")
+    shop.finish_run("rejected")
+    assert "Revert rejected by user ann" in browser.open("/history").read("summary")
+    browser.open_edit(finding).press("Request revert", reason="now").press("Approve and revert", reason="ok")
+    shop.finish_run()
+    shop.watch("=Blog")
+    shop.drift("=Blog", VisibilityTimeout=90)
+
+    blog, reverted = parse_csv(Browser().open("/history").follow("Download CSV").html)
+    assert (blog["stack"], blog["state"], blog["endedAt"]) == ("'=Blog", "open", "")
+    assert (reverted["physicalId"], reverted["findingIds"]) == (build_queue("Shop")[1], finding)
+    steps = [text.partition(" ")[2] for text in reverted["responses"].split(" | ")]
+    assert [step.partition(" by ")[0].partition(",")[0] for step in steps[:5]] == [
+        *("revert requested", "revert rejected", "revert requested", "revert approved", "reverted")
+    ]
+    assert steps[3].startswith(f'revert approved by {shop.caller} (reported), "ok"')
+    (line,) = parse_csv(invoke_cli_without_capsys("status", "--format", "csv", "=Blog").out)[:1]
+    assert line["physicalId"] == build_queue("=Blog")[1]
+
+
+def test_search_has_the_events_that_a_scan_could_not_log_yet(shop: MemoryDeployment) -> None:
+    shop.account.fault = "PutObject events/"
+    for timeout in (4321, 30):
+        with pytest.raises(PublishError):
+            edit(shop, "Shop", "ann", VisibilityTimeout=timeout)
+    shop.account.fault = ""
+    assert list_stacks(search("4321")) == ["Shop"]
+
+
+def test_live_edit_that_is_older_than_the_log_is_listed(shop: MemoryDeployment, finding: str) -> None:
+    delete_objects(shop, "events/")
+    page = Browser().open("/").follow("role ops")
+    assert (page.edit_ids, page.list_texts("h2")) == ([finding], ["Older edits"])
+    assert page.press("Filter", category="reverted").edit_ids == []
+    assert page.press("Filter", text="by:ann").edit_ids == []
+
+
+@pytest.mark.parametrize(
+    ("attributes", "is_exposure"), [({"Policy": PUBLIC}, True), ({"DelaySeconds": 9}, False)]
+)
+def test_reverted_exposure_leaves_its_use_to_be_checked(
+    shop: MemoryDeployment, attributes: dict[str, Any], is_exposure: bool
+) -> None:
+    advice = "what the access was used for"
+    finding_id = shop.drift(role="ops", **attributes)
+    page = Browser().open_edit(finding_id)
+    assert advice not in page.text
+    page.press("Request revert", reason="undo").press("Approve and revert", reason="ok")
+    shop.finish_run()
+    explanation = " ".join(invoke_cli_without_capsys("explain", finding_id).out.split())
+    assert (advice in explanation, "No action is needed" in explanation) == (is_exposure, not is_exposure)
+    assert (advice in Browser().open_edit(finding_id).text) == is_exposure
