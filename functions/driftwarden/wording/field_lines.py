@@ -10,6 +10,7 @@ All input must be redacted. The results have no control characters.
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -23,19 +24,21 @@ import orjson
 from driftwarden.core.changed_fields import ChangedField, FieldKind, parse_element_step, parse_key_step
 from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Finding
-from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import count_common_start, format_json, shorten_middle
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.properties.canonical.document import is_json, try_parse_json
 from driftwarden.secrets.output.changed_fields import list_changed_fields
+from driftwarden.wording.lookalikes import find_lookalikes
 
 NOT_SET: Final = "(not set)"
 """Stands for a missing value where a layout needs both sides."""
 
 _NAME_LENGTH: Final = 160
 _VALUES_IN_OBJECT: Final = 4
+_MAX_LOOKALIKES: Final = 3
 _CONTEXT_LENGTH: Final = 30
 _SEPARATOR: Final = re.compile(r"[\s/:,;=&]")
 _WORD: Final = re.compile(r"[^\s,;]+[\s,;]*|[\s,;]+")
@@ -123,13 +126,26 @@ def _iter_lines(path: PropertyPath, fields: Sequence[ChangedField], style: _Styl
         texts: Iterable[str] = (text for field in own for text in writer.describe(field))
         if _is_listed_value(own[0]):
             texts = writer.list_values(own)
-        yield from (FieldLine(shorten_middle(name, _NAME_LENGTH), text) for text in texts)
+        mark = _mark_lookalikes(path, own, fields)
+        yield from (FieldLine(shorten_middle(name, _NAME_LENGTH), f"{text}{mark}".strip()) for text in texts)
+
+
+def _mark_lookalikes(path: PropertyPath, own: Sequence[ChangedField], fields: Sequence[ChangedField]) -> str:
+    """Return a remark that names the lookalike characters in the fields of one line, or ""."""
+    before = [field.expected for field in own]
+    if _is_listed_value(own[0]) and own[0].expected is ABSENT:  # The text that it imitates has its own line.
+        before = [field.expected for field in fields if field.steps[:-1] == own[0].steps[:-1]]
+    found = find_lookalikes((*path, *own[0].steps), before, [field.live for field in own])
+    if not found:
+        return ""
+    names = [f"U+{ord(char):04X} {unicodedata.name(char, '').lower()}" for char in found]
+    return f" (lookalike characters: {join_names(names, _MAX_LOOKALIKES)})"
 
 
 def needs_fields(expected: Any, live: Any, length: int) -> bool:
-    """Return whether two values must be shown by their fields: both have parts, or one is too long."""
+    """Return whether two values must be shown by their fields, because of parts, length or lookalikes."""
     has_parts = all(isinstance(try_parse_json(side), Mapping | list) for side in (expected, live))
-    return has_parts or is_long(expected, live, length)
+    return has_parts or is_long(expected, live, length) or bool(find_lookalikes((), expected, live))
 
 
 def is_long(expected: Any, live: Any, length: int = _EDIT.length) -> bool:

@@ -36,6 +36,7 @@ from driftwarden.severity.leaf_changes import LeafChange
 from driftwarden.severity.leaf_ratings import find_deciding_leaf
 from driftwarden.severity.size import get_leaf_property
 from driftwarden.wording.field_lines import align_types
+from driftwarden.wording.lookalikes import find_lookalikes
 from driftwarden.wording.plain_text import POLICY_ARN, is_plain
 from driftwarden.wording.policy_titles import build_policy_summary
 
@@ -135,6 +136,8 @@ def _describe_fields(finding: Finding, change: _Change, *, is_past: bool) -> str
         text = _describe_later_change(change, finding.expected_from, is_past=is_past)
     if change.path == VALUE_PATH:
         text = f"the {_format_type(finding.resource_type)}'s {text}"
+    if find_lookalikes(change.path, change.expected, change.live):
+        text += ", with lookalike characters"
     if change.others:
         text += f", and {change.others:,} more"
     return text

@@ -64,4 +64,5 @@ def describe_failure(error: Exception, command: str, redactor: Redactor) -> tupl
         title = "Review it again"
     elif not isinstance(error, DriftwardenError):
         status = HTTPStatus.INTERNAL_SERVER_ERROR
-    return PageMessage("critical", title, [redactor.sanitize_text(line) for line in lines if line]), status
+    lines = [redactor.sanitize_text(line) for line in lines if line]
+    return PageMessage("critical", title, lines, commands=[command]), status

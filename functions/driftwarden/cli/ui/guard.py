@@ -45,14 +45,18 @@ class Guard:
     Args:
         port: The port on which the server listens.
         start_path: The page that a link opens, below `prefix`.
+        is_port_fixed: Others can predict the port. An earlier listener on it may have left a service worker
+            in the browser, which would control our pages. So the server gets a random name below
+            `localhost`, which is a new origin. That is not the default, because Safari may not resolve it.
 
     Attributes:
         prefix: The random path under which the app must have its routes, such as `/3f9a...`.
     """
 
-    def __init__(self, port: int, start_path: str = "/") -> None:
+    def __init__(self, port: int, start_path: str = "/", *, is_port_fixed: bool = False) -> None:
         self.prefix = f"/{secrets.token_hex(_SECRET_BYTES)}"
-        self._host = f"{ADDRESS}:{port}".removesuffix(":80")  # Browsers omit the default port.
+        name = f"{secrets.token_hex(_SECRET_BYTES)}.localhost" if is_port_fixed else ADDRESS
+        self._host = f"{name}:{port}".removesuffix(":80")  # Browsers omit the default port.
         self._origin = f"http://{self._host}"
         self._start_path = start_path
         self._cookie = secrets.token_hex(_SECRET_BYTES)
@@ -88,7 +92,7 @@ class Guard:
         # After DNS rebinding, another site's requests arrive with that site's name.
         if request.headers.get("Host") != self._host:
             return _refuse(
-                f"Open the link exactly as it was printed, with {ADDRESS}.",
+                "Open the link exactly as it was printed.",
                 "An SSH tunnel needs the same port at both ends.",
             )
         if request.method == "GET" and request.path.startswith(_LINK_PREFIX):

@@ -1,18 +1,22 @@
-"""Serves the UI on 127.0.0.1, and gives its link to the terminal and the browser."""
+"""Serves the UI on the loopback interface, and gives its link to the terminal and the browser."""
 
 from __future__ import annotations
 
+import errno
 import logging
 import os
+import platform
+import re
 import select
 import socket
+import subprocess
 import sys
 import tempfile
 import threading
 import time
 import webbrowser
-from collections.abc import Callable
-from contextlib import closing, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
@@ -28,25 +32,54 @@ _MAX_BODY_BYTES: Final = 256 * 1024
 _THREADS: Final = 8
 """A browser opens up to six connections, and planning a revert blocks its request."""
 _POLL_SECONDS: Final = 0.2
+_NO_IPV6_ERRORS: Final = (errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL)
+_SNAP_COMMANDS: Final = Path("/snap/bin")
+_SANDBOXED_BROWSER: Final = re.compile(r"/snap/|flatpak|^([\w-]+_[\w-]+|\w+(\.[\w-]+){2,})\.desktop$")
+"""Matches a command or a desktop entry.
+
+A snap's entry is like `firefox_firefox.desktop`, and a Flatpak's is like `org.mozilla.firefox.desktop`.
+"""
 
 
-def open_listener(port: int | None) -> socket.socket:
-    """Listen on a port of 127.0.0.1, or on a free one. Raises UsageError if that fails."""
+@contextmanager
+def open_listeners(port: int | None) -> Iterator[list[socket.socket]]:
+    """Listen on a free port of 127.0.0.1, or on the given port of 127.0.0.1 and ::1.
+
+    With a given port, the link has a name below `localhost`. Browsers resolve it to both addresses
+    (https://fetch.spec.whatwg.org/#resolve-an-origin), so another listener on ::1 would receive the link.
+
+    Raises:
+        UsageError: An address is taken or not allowed. A computer without IPv6 needs only 127.0.0.1.
+    """
+    with ExitStack() as stack:
+        try:
+            listeners = [stack.enter_context(socket.create_server((ADDRESS, port or 0)))]
+            if port and (listener := _listen_on_ipv6(port)):
+                listeners.append(stack.enter_context(listener))
+        except OSError as error:
+            advice = "Choose another port with --port."
+            raise UsageError(f"Cannot listen: {error.strerror}.", advice) from error
+        yield listeners
+
+
+def _listen_on_ipv6(port: int) -> socket.socket | None:
     try:
-        return socket.create_server((ADDRESS, port or 0))
+        return socket.create_server(("::1", port), family=socket.AF_INET6)
     except OSError as error:
-        raise UsageError(f"Cannot listen: {error.strerror}.", "Choose another port with --port.") from error
+        if error.errno in _NO_IPV6_ERRORS:
+            return None
+        raise
 
 
 def serve(
-    app: Flask, listener: socket.socket, create_link: Callable[[], str], *, opens_browser: bool
+    app: Flask, listeners: list[socket.socket], create_link: Callable[[], str], *, opens_browser: bool
 ) -> None:
     """Print a link, and serve until KeyboardInterrupt. Running requests then get five seconds to finish."""
     # Its messages have the URLs of requests, which are secret. The guard reports the app's errors.
     logging.getLogger("waitress").setLevel(logging.CRITICAL)
     server = create_server(
         app,
-        sockets=[listener],
+        sockets=listeners,
         threads=_THREADS,
         max_request_body_size=_MAX_BODY_BYTES,
         asyncore_use_poll=True,  # select() fails if the process has over 1,024 open files.
@@ -60,7 +93,9 @@ def serve(
             threading.Thread(target=_print_link_on_enter, args=[create_link], daemon=True).start()
         else:
             click.echo("The link works once. Press Ctrl-C to stop.")
-        if opens_browser and _has_browser():
+        if opens_browser and _is_browser_isolated():
+            click.echo("Open the link above yourself. It cannot be passed safely to your browser.")
+        elif opens_browser and _has_browser():
             _open_browser(link, Path(folder))
         server.run()
 
@@ -75,6 +110,30 @@ def _has_browser() -> bool:
     if sys.platform in ("darwin", "win32"):
         return True
     return any(os.environ.get(name) for name in ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))
+
+
+def _is_browser_isolated() -> bool:
+    """Return whether the browser probably cannot read our temporary files.
+
+    In WSL, it runs on Windows. A snap, such as Ubuntu's Firefox, has its own `/tmp`
+    (https://forum.snapcraft.io/t/accessing-tmp-from-snaps/22384), and so has a Flatpak
+    (https://github.com/flatpak/flatpak/wiki/Sandbox).
+    """
+    # `sudo` drops the variable, and a custom kernel has another name (github.com/microsoft/WSL/issues/4555).
+    if os.environ.get("WSL_DISTRO_NAME") or "microsoft" in platform.release().lower():
+        return True
+    browser = os.environ.get("BROWSER") or _find_default_browser() or "firefox"
+    # Ubuntu's /usr/bin/firefox is a script that starts the snap of that name.
+    return bool(_SANDBOXED_BROWSER.search(browser)) or (_SNAP_COMMANDS / Path(browser).stem).exists()
+
+
+def _find_default_browser() -> str:
+    """Return the name of the default browser's desktop entry, or "" if it is unknown."""
+    command = ["xdg-settings", "get", "default-web-browser"]
+    try:
+        return subprocess.check_output(command, stderr=subprocess.DEVNULL, text=True, timeout=5).strip()  # noqa: S603
+    except (OSError, subprocess.SubprocessError):
+        return ""
 
 
 def _open_browser(link: str, private_folder: Path) -> None:

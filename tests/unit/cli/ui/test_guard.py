@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.cookies import SimpleCookie
@@ -22,8 +23,8 @@ SECRET = "correct-horse-battery-staple"
 class GuardedApp:
     """An app behind a guard. `received` has the method of each request that reached any of its code."""
 
-    def __init__(self, port: int = 8765) -> None:
-        self.guard = Guard(port, "/edit")
+    def __init__(self, port: int = 8765, *, is_port_fixed: bool = False) -> None:
+        self.guard = Guard(port, "/edit", is_port_fixed=is_port_fixed)
         self.page = f"{self.guard.prefix}/edit"
         self.received: list[str] = []
         self.app = Flask(__name__)
@@ -118,6 +119,23 @@ def test_guesses_and_other_methods_do_not_use_up_the_link(ui: GuardedApp) -> Non
 def test_other_host_is_refused(ui: GuardedApp, host: str) -> None:
     ui.assert_refused(ui.send(ui.page, host=host, cookie=ui.sign_in(), x_forwarded_host=HOST), "same port")
     ui.assert_refused(ui.send(ui.guard.create_link(), host=host))
+
+
+def test_fixed_port_has_a_secret_origin_of_its_own_for_each_run() -> None:
+    ui = GuardedApp(is_port_fixed=True)
+    link = ui.guard.create_link()
+    host = urlsplit(link).netloc
+    earlier = urlsplit(GuardedApp(is_port_fixed=True).guard.create_link()).netloc
+    assert re.fullmatch(r"[0-9a-f]{32}\.localhost:8765", host)
+
+    for other in (HOST, "localhost:8765", earlier):
+        response = ui.send(link, host=other)
+        ui.assert_refused(response)
+        assert host[:32] not in response.text
+    cookie = ui.send(link, host=host).headers["Set-Cookie"].partition(";")[0]
+    for other in (HOST, earlier):
+        ui.assert_refused(ui.send(ui.page, "POST", host, cookie=cookie, origin=f"http://{other}"))
+    assert ui.send(ui.page, "POST", host, cookie=cookie, origin=f"http://{host}").text == "tuned"
 
 
 def test_host_has_no_port_if_that_is_80() -> None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import shlex
 import signal
+import socket
 import stat
 import subprocess
 import sys
@@ -14,28 +16,31 @@ from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 from urllib.parse import unquote, urlsplit
 
 import pytest
+from flask import Flask
 
-from driftwarden.cli.ui.server import open_listener
+from driftwarden.cli.ui.server import open_listeners, serve
 from driftwarden.core.errors import UsageError
 from scripts.polling import poll
 
 SERVE = """
-import signal
+import platform, signal
 from flask import Flask
 from driftwarden.cli.ui.guard import Guard
-from driftwarden.cli.ui.server import open_listener, serve
+from driftwarden.cli.ui.server import open_listeners, serve
 
+platform.release = lambda: "6.8.0"  # The tests may run in WSL.
 signal.signal(signal.SIGINT, signal.default_int_handler)  # A background job inherits SIG_IGN.
-with open_listener(None) as listener:
-    guard = Guard(listener.getsockname()[1])
+with open_listeners(None) as listeners:
+    guard = Guard(listeners[0].getsockname()[1])
     app = Flask("sample")
     # waitress raises an error for this header, and would log the URL.
     app.add_url_rule(guard.prefix + "/", "fail", lambda: ("", {"Upgrade": "x"}))
     guard.install(app, "default-src 'none'")
-    serve(app, listener, guard.create_link, opens_browser=True)
+    serve(app, listeners, guard.create_link, opens_browser=True)
 """
 TAKE_TERMINAL = """
 import fcntl, os, signal, subprocess, sys, termios
@@ -92,7 +97,7 @@ def run_server(setup: str = "", stdin: Any = subprocess.DEVNULL, **variables: st
     """Yield a server. Then check that Ctrl-C stops it, and that it printed nothing more."""
     with subprocess.Popen(
         [sys.executable, "-c", END_IF_STUCK + setup + SERVE],
-        env=os.environ | {"BROWSER": "true"} | variables,
+        env=os.environ | {"BROWSER": "true", "WSL_DISTRO_NAME": ""} | variables,
         stdin=stdin,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -115,6 +120,11 @@ def terminal() -> Iterator[tuple[int, int]]:
     os.close(keyboard)
 
 
+def find_free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return int(listener.getsockname()[1])
+
+
 def write_browser(program: Path) -> Path:
     """Write a browser that runs as long as its parent. Return the file in which it records its arguments."""
     record = program.with_suffix(".txt")
@@ -128,11 +138,82 @@ def write_browser(program: Path) -> Path:
 
 
 def test_listens_only_on_the_loopback_address_and_names_a_busy_port() -> None:
-    with open_listener(None) as listener:
+    with open_listeners(None) as (listener,):
         address, port = listener.getsockname()
         assert address == "127.0.0.1"
-        with pytest.raises(UsageError, match=f"in use.*{port}.*--port"):
-            open_listener(port)
+        with pytest.raises(UsageError, match=f"in use.*{port}.*--port"), open_listeners(port):
+            pass
+
+
+def test_fixed_port_also_listens_on_ipv6_and_is_refused_if_taken_there() -> None:
+    try:
+        other = socket.create_server(("::1", find_free_port()), family=socket.AF_INET6)
+    except OSError:
+        pytest.skip("this computer has no IPv6")
+    port = other.getsockname()[1]
+    with other, pytest.raises(UsageError, match=f"in use.*::1.*{port}"), open_listeners(port):
+        pass
+
+    with open_listeners(port) as listeners:
+        assert [item.getsockname()[:2] for item in listeners] == [("127.0.0.1", port), ("::1", port)]
+
+
+@pytest.mark.parametrize("code", [errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL])
+def test_fixed_port_works_without_ipv6(monkeypatch: pytest.MonkeyPatch, code: int) -> None:
+    ipv4 = socket.socket()
+    monkeypatch.setattr(socket, "create_server", Mock(side_effect=[ipv4, OSError(code, "no IPv6")]))
+    with open_listeners(8765) as listeners:
+        assert listeners == [ipv4]
+
+
+@pytest.mark.parametrize(
+    ("setup", "is_asked"),
+    [
+        ({"WSL_DISTRO_NAME": "Ubuntu", "BROWSER": "wslview"}, True),
+        ({"kernel": "5.15.167.4-microsoft-standard-WSL2"}, True),
+        ({"kernel": "4.4.0-18362-Microsoft"}, True),
+        ({"default": "firefox_firefox.desktop"}, True),
+        ({"default": "org.mozilla.firefox.desktop"}, True),
+        ({"default": "firefox.desktop", "snap": "firefox"}, True),
+        ({"snap": "firefox"}, True),
+        ({"BROWSER": "/usr/bin/firefox", "snap": "firefox"}, True),
+        ({"BROWSER": "/snap/bin/chromium"}, True),
+        ({"BROWSER": "flatpak run org.mozilla.firefox"}, True),
+        ({"default": "google-chrome.desktop", "snap": "firefox"}, False),
+        ({"BROWSER": "google-chrome", "default": "firefox_firefox.desktop"}, False),
+        ({"default": "firefox.desktop"}, False),
+        ({}, False),
+    ],
+    ids=str,
+)
+def test_person_is_asked_to_open_the_link_if_the_browser_cannot_read_our_file(
+    setup: dict[str, str],
+    is_asked: bool,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    for name in ("WSL_DISTRO_NAME", "BROWSER"):
+        monkeypatch.setenv(name, setup.get(name, ""))
+    monkeypatch.setenv("DISPLAY", ":0")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    if "default" in setup:
+        (tmp_path / "xdg-settings").write_text(f"#!/bin/sh\necho {setup['default']}\n")
+        (tmp_path / "xdg-settings").chmod(0o700)
+    if "snap" in setup:
+        (tmp_path / setup["snap"]).touch()
+    open_browser = Mock()
+    monkeypatch.setattr("platform.release", lambda: setup.get("kernel", "6.8.0-51-generic"))
+    monkeypatch.setattr("sys.stdin", None)
+    monkeypatch.setattr("driftwarden.cli.ui.server._SNAP_COMMANDS", tmp_path)
+    monkeypatch.setattr("driftwarden.cli.ui.server._open_browser", open_browser)
+    monkeypatch.setattr("driftwarden.cli.ui.server.create_server", Mock())
+
+    serve(Flask("sample"), [], lambda: "http://link", opens_browser=True)
+
+    output = capsys.readouterr().out
+    assert output.startswith("Open http://link\n")
+    assert ("Open the link above yourself" in output, open_browser.called) == (is_asked, not is_asked)
 
 
 @pytest.mark.slow

@@ -35,7 +35,8 @@ class UiOptions(ScannerDataOptions):
     "--port",
     type=click.IntRange(1, 65535),
     metavar="PORT",
-    help="The port on 127.0.0.1. Default: a free one.",
+    help="The port on 127.0.0.1 and ::1. The link then has a random name below localhost, which Safari may "
+    "not resolve. Default: a free port on 127.0.0.1.",
 )
 @click.option("--no-browser", is_flag=True, help="Only print the link.")
 @scanner_data_options
@@ -46,7 +47,8 @@ def ui(options: UiOptions) -> int:
     It serves the pages on 127.0.0.1 until you press Ctrl-C, and calls AWS with your own credentials. The link
     that it prints works once.
 
-    An SSH tunnel needs the same port at both ends: `ssh -L 8765:127.0.0.1:8765 HOST`.
+    An SSH tunnel needs the same port at both ends, and must listen on both 127.0.0.1 and ::1. The command is
+    in docs/guides/review-findings.md.
     """
     from driftwarden.cli.commands.ui.run import run_ui
 
