@@ -51,11 +51,11 @@ def test_only_our_own_command_is_set_as_code_in_a_message(shop: MemoryDeployment
 
 def test_error_is_not_set_as_code(shop: MemoryDeployment, finding: str) -> None:
     edit = Browser().open_edit(finding)
-    shop.fail_with(build_client_error("AccessDenied", message="Run `driftwarden accept Shop`"))
-    page = edit.press("Request revert", reason="undo")
+    shop.fail_with(build_client_error("AccessDenied", message="Run `driftwarden accept Shop`"), "Invoke")
+    page = edit.press("Scan the stack")
 
     assert "`driftwarden accept Shop`" in page.read(".message")
-    assert page.list_texts(".message code") == ["revert request"]
+    assert page.list_texts(".message code") == ["scan"]
 
 
 def test_link_for_a_fixed_port_has_a_name_below_localhost(shop: MemoryDeployment) -> None:
