@@ -152,7 +152,7 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
                 f"to revert it anyway, request the finding {finding} alone"
             )
 
-    names = {"path", "from_", "to", "severity", "rule", "reason", "is_stricter", "rates_write"}
+    names = {"path", "from_", "to", "severity", "rule", "reason", "is_stricter"}
     names |= {"summary", "summary_lead", "wording", "is_owner_unknown"}
     fields = item.model_dump(include=names, by_alias=True, exclude_unset=True)
     return RefusedResource(

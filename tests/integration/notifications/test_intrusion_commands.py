@@ -24,13 +24,15 @@ CAUTION = "which may undo containment"
 class Estate:
     """The stack `App`, with queues `Q0` and so on, log groups `L0` and so on, a service and a group."""
 
-    def __init__(self, fleet: Shops, count: int = 3) -> None:
+    def __init__(self, fleet: Shops, count: int = 3, before_first_scan: dict[str, Any] | None = None) -> None:
         self.fleet = fleet
         queues = {f"Q{number}": build_queue(f"Q{number}") for number in range(count)}
         logs = {f"L{number}": build_log_group(f"L{number}") for number in range(count)}
         fleet.account.deploy(
             "App", Web=build_service("web"), Zone=build_security_group("sg-1"), **queues, **logs
         )
+        for name, values in (before_first_scan or {}).items():
+            fleet.account.get("App", name).update(values)
         fleet.connect_topics()
         fleet.run()
         self._names: dict[str, str] = {}
@@ -144,6 +146,12 @@ def test_alert_about_containment_first_offers_the_recent_edit_that_it_may_contai
     estate.fleet.run(hours)
     estate.stop_service("ann")
     assert estate.list_commands(estate.scan()) == commands
+
+
+def test_alert_about_containment_does_not_offer_what_the_first_scan_found(new_fleet: Shops) -> None:
+    estate = Estate(new_fleet, before_first_scan={"Q0": {"VisibilityTimeout": 600}})
+    estate.stop_service("ann")
+    assert estate.list_commands(estate.scan()) == ["Web!"]
 
 
 def test_new_name_for_each_request_does_not_multiply_the_commands(new_fleet: Shops) -> None:

@@ -24,7 +24,8 @@ def review_findings(gate: GateDriver, deployment: str) -> Person:
     """Follow `review-findings.md` while `Billing` has a finding, and return the reviewer."""
     viewer = Person.create(gate, "Viewer", user="Reviewer")
     guide = (ROOT / "docs/guides/review-findings.md").read_text()
-    commands = re.findall(r"^(?:\$ )?driftwarden ([^#>\n]+)", guide, re.MULTILINE)
+    # `ui` runs until it is interrupted, and has a test of its own.
+    commands = re.findall(r"^(?:\$ )?driftwarden (?!ui )([^#>\n]+)", guide, re.MULTILINE)
     assert {"status", "history"} <= {command.split()[0] for command in commands}
     folder = gate.emulator.folder
     with chdir(folder):
@@ -35,6 +36,9 @@ def review_findings(gate: GateDriver, deployment: str) -> Person:
     for text in (pages, (folder / "drift.csv").read_text()):
         assert "DelaySeconds" in text
         assert "AccessDenied" not in text
+
+    found = viewer.run("history", "--search", "DelaySeconds", "--deployment", deployment).out
+    assert "Unreadable reports: 0" in " ".join(found.split())
 
     s3 = viewer.create_client("s3")
     bucket = gate.deployment.outputs["ReportsBucket"]
