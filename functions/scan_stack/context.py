@@ -56,6 +56,7 @@ def create_context(
         region=get_arn_region(environment.alerts_topic_arn),
         has_gate=event.has_gate and event.source in event.revert_sources,
         ignores_undeclared=event.undeclared == "ignore",
+        only_reports_undeclared=event.undeclared == "report",
         interval_minutes=full_scan_minutes,
     )
     return ScanContext(

@@ -67,6 +67,7 @@ class FindingRow:
         plan_id: The full id of that request's plan.
         suppression: Who accepted it or which rule ignores it, why, and until when.
         suppressed_by: The same, as fields.
+        dormant_acceptance: The acceptance of an earlier value, which applies again if that value returns.
     """
 
     id: str
@@ -102,6 +103,7 @@ class FindingRow:
     plan_id: str = ""
     suppression: str = ""
     suppressed_by: StoredSuppression | None = None
+    dormant_acceptance: StoredSuppression | None = None
 
     def __post_init__(self) -> None:
         # One cause, such as a tag, gives thousands of findings the same excerpts.
@@ -167,6 +169,7 @@ class StackRow(LenientModel, StackFieldsMixin):
         filtered_count: Number of open findings that the filters of `driftwarden status` left out.
         gaps: The first resources and values that were not compared, of `gapCount`.
         has_gate: Whether the approval gate of the stack's `deployment` reverts it.
+        silences_undeclared: Whether its setting `undeclared` keeps undeclared values from alerting.
         interval_minutes: The longest scheduled time between two full scans; 0 if unknown.
         report_key: Key of the latest report: its HTML page if it has findings, otherwise the JSON.
         destroyed_at: When a scan found the state deleted; the time of the last scan if none did.
@@ -204,6 +207,7 @@ class StackRow(LenientModel, StackFieldsMixin):
     filtered_count: int = 0
     deployment: str = DEFAULT_DEPLOYMENT
     has_gate: bool = False
+    silences_undeclared: bool = False
     interval_minutes: int = 0
     state_uri: str = ""
     is_excluded: bool = False

@@ -68,6 +68,7 @@ def build_row(history: FindingHistory) -> StackRow:
         gap_count=last.gap_count,
         deployment=scanner.deployment,
         has_gate=scanner.has_gate,
+        silences_undeclared=scanner.ignores_undeclared or scanner.only_reports_undeclared,
         interval_minutes=scanner.interval_minutes,
         state_uri=history.state_uri,
         alert_due=bool(history.sent.incidents) or any(update.is_due for update in updates),
@@ -155,6 +156,7 @@ def build_finding_row(history: FindingHistory, finding: TrackedFinding) -> Findi
         revertible=finding.assessment.revertible,
         suppression=suppression,
         suppressed_by=finding.suppression,
+        dormant_acceptance=history.dormant_acceptances.get(finding.key),
     )
 
 

@@ -22,6 +22,7 @@ from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRu
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rule_summaries import RuleSummary
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.document import Notice
 from driftwarden.secrets.by_form.credentials import mask_credentials
@@ -37,6 +38,7 @@ class RuleFileFacts(Facts):
         uri: The file's S3 URI.
         changed_at: When a scan first read these rules; None until one has.
         rules: Redacted descriptions by rule id (see `identify_rule`).
+        summaries: The same rules as the UI shows them. Empty if release 0.12.0 stored the object.
         ignore_rules: Ids of those that are ignore rules.
         override_levels: The result of `index_override_levels` for `rules`.
         inherited: Ids of the rules that the file had when a scan first read it, and that no scan announced.
@@ -50,6 +52,7 @@ class RuleFileFacts(Facts):
     uri: str
     changed_at: OptionalTime
     rules: dict[str, str]
+    summaries: dict[str, RuleSummary] = Field(default={})
     ignore_rules: list[str] = Field(default=[])
     override_levels: dict[str, SeverityLevel] = Field(default={})
     inherited: list[str] = Field(default=[])

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
+from driftwarden.core.property_paths import is_within
 from driftwarden.findings.model.finding import FindingEnd, FindingState, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.closing import close_finding, review_summary
@@ -51,6 +52,27 @@ def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
             # The rules could not be loaded, so the last valid ones still decide.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)
+
+
+def track_dormant_acceptances(
+    before: FindingHistory, after: FindingHistory, scan: IndexedScan
+) -> FindingHistory:
+    """Return `after` with its `dormant_acceptances`. They end like any other acceptance."""
+    earlier = before.dormant_acceptances | {
+        finding.key: finding.suppression
+        for finding in before.suppressed
+        if finding.suppression and finding.state is FindingState.ACCEPTED
+    }
+    dormant = {}
+    for finding in (*after.open_findings, *after.suppressed):
+        if finding.key not in earlier or finding.state is FindingState.ACCEPTED:
+            continue
+        stored = scan.inputs.acceptances.get(finding.logical_id, ())
+        if is_within(parse_path(finding.path), [item.path for item in stored if not item.is_redeclared]):
+            dormant[finding.key] = earlier[finding.key]
+    if dormant == after.dormant_acceptances:
+        return after  # An unset field is not stored.
+    return after.model_copy(update={"dormant_acceptances": dormant})
 
 
 def add_hidden_undos(

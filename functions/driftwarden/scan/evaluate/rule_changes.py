@@ -23,6 +23,7 @@ from driftwarden.core.rules.rule_file import RuleFile
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.notices.rule_summaries import RuleSummary, summarize_rule
 from driftwarden.findings.notices.rules import (
     RuleFileFacts,
     build_change_notice,
@@ -97,7 +98,8 @@ class RuleChangeRecorder:
         if file.is_lost:
             return True  # There are no rules to compare.
         added, removed = facts.find_changes(_index_rules(file.rules), self.history)
-        if added or removed or facts.alert_settings != file.alerts:
+        lacks_summaries = facts.summaries.keys() != facts.rules.keys()
+        if added or removed or lacks_summaries or facts.alert_settings != file.alerts:
             return False
         return self.rate_exclusion is None or facts.exclusions == self._redact_exclusions(file)
 
@@ -148,12 +150,19 @@ class RuleChangeRecorder:
             "changed_at": changed_at,
             # Each scan knows other secrets, so a description stays as it was first redacted.
             "rules": {key: facts.rules.get(key, text) for key, text in texts.items()},
+            "summaries": {key: self._summarize(facts, key, rule) for key, rule in rules.items()},
             "ignore_rules": [key for key, rule in rules.items() if isinstance(rule, IgnoreRule)],
             "override_levels": index_override_levels(rules.values()),
             "inherited": [key for key in facts.inherited if key in rules and key not in added],
             "seen": facts.add_seen([*rules, *removed]),
         }
         return facts.model_copy(update=update), notices
+
+    def _summarize(self, facts: RuleFileFacts, key: str, rule: FileRule) -> RuleSummary:
+        """Return the summary of the rule with this id. It never reveals what an earlier scan has masked."""
+        if key in facts.rules and facts.rules[key] != self._describe(rule):
+            return facts.summaries.get(key, RuleSummary(sentence=facts.rules[key]))
+        return summarize_rule(rule, self._redact)
 
     def _describe(self, rule: FileRule) -> str:
         text = describe_rule(rule)

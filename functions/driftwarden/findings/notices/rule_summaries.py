@@ -1,0 +1,70 @@
+"""Words a rule of the rule file as a plain sentence, for the page "Not watched" of the UI.
+
+Alerts use `describe_rule` instead. Its text identifies the rule, so it cannot be reworded.
+"""
+
+from collections.abc import Callable, Iterator
+
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.json_model import LenientModel
+from driftwarden.core.model import ABSENT
+from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, SeverityRule, TrustedAccount
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.secrets.text.references import MASK
+
+
+class RuleSummary(LenientModel):
+    """What a rule does, and who is responsible for it. All texts are redacted.
+
+    Attributes:
+        added_by: As in `Suppression`.
+        expires: The last day on which it applies (ISO 8601), "" if it has none, or None if that is unknown.
+    """
+
+    sentence: str
+    reason: str = ""
+    owner: str = ""
+    added_by: str = ""
+    expires: str | None = None
+
+
+def summarize_rule(rule: FileRule, redact: Callable[[str], str]) -> RuleSummary:
+    """Return a rule's summary. Its values are masked, because one can be another stack's secret."""
+    return RuleSummary(
+        sentence=redact(_format_sentence(rule)),
+        reason=redact(rule.reason),
+        owner=redact(rule.owner),
+        added_by=redact(rule.added_by),
+        expires=str(rule.expires or ""),
+    )
+
+
+def _format_sentence(rule: FileRule) -> str:
+    if isinstance(rule, TrustedAccount):
+        return f"Do not rate an edit as critical because it gives access to {rule.account}."
+
+    path = "any property" if rule.path in ((), ("*",)) else format_path(rule.path)
+    resource = "any resource" if rule.logical_id == "*" else rule.logical_id
+    if rule.resource_type != "*":
+        resource += f" of type {rule.resource_type}"
+    stacks = "any stack" if rule.stack == "*" else f"stacks named {rule.stack}"
+    changes = f"changes to {path} of {resource} in {stacks}"
+
+    sentence = f"Ignore {changes}"
+    if isinstance(rule, SeverityRule):
+        sentence = f"Rate {changes} as {rule.level}"
+    if conditions := " and ".join(_iter_conditions(rule)):
+        sentence += f", if {conditions}"
+    return f"{sentence}."
+
+
+def _iter_conditions(rule: FileRule) -> Iterator[str]:
+    for path, pattern in rule.conditions:
+        value = "absent" if pattern is ABSENT else MASK
+        yield f"{format_path(path) or 'the value'} is {value}"
+    if isinstance(rule, IgnoreRule) and rule.by:
+        yield f"only the role {rule.by} made them"
+    if isinstance(rule, IgnoreRule) and rule.max_severity is not SeverityLevel.CRITICAL:
+        yield f"their severity is at most {rule.max_severity}"
+    if isinstance(rule, SeverityRule) and rule.rule:
+        yield f"the built-in rule {rule.rule} applies to them"

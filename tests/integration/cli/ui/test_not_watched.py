@@ -1,0 +1,251 @@
+"""The page "Not watched"."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+
+import pytest
+
+from tests.support import clock
+from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.tool_estate import build_queue
+from tests.support.ui.browser import Browser, Page
+from tests.support.ui.deployment import MemoryDeployment
+
+FACTS_KEY = "rules/control/ignore.toml.json"
+REGION = f"us-east-1 of account {ACCOUNT}"
+RULE = b"""
+[[ignore]]
+logical_id = "Queue"
+path = "DelaySeconds"
+owner = "team-data"
+expires = 2027-01-10
+reason = "tuned at night"
+"""
+RULE_SENTENCE = "Ignore changes to DelaySeconds of Queue in any stack."
+
+
+def open_page() -> Page:
+    page = Browser().open("/").follow("Not watched")
+    assert page.status == 200
+    return page
+
+
+def accept(finding: str, expires: str = "") -> None:
+    preview = Browser().open_edit(finding).press("Preview acceptance", reason="year-end run", expires=expires)
+    preview.press("Accept")
+
+
+def store_as_last_release(deployment: MemoryDeployment, reason: str = "tuned at night") -> None:
+    """Give the stored facts of the rule file the form that 0.12.0 wrote."""
+    facts = json.loads(deployment.account.objects[FACTS_KEY])
+    del facts["summaries"]
+    deployment.account.objects[FACTS_KEY] = json.dumps(facts).replace("tuned at night", reason).encode()
+
+
+def test_unwatched_stack_and_stopped_scans_are_listed(shop: MemoryDeployment) -> None:
+    shop.account.deploy("Legacy", Queue=build_queue("legacy"))
+    page = open_page()
+    assert "1 unwatched stack Legacy, us-east-1" in page.read("#uncompared")
+    assert page.read("#silenced .more") == "None."
+    assert page.read(".rules .more") == "No ignore rule, severity override or trusted account."
+
+    shop.watch("Blog")
+    page = open_page()
+    assert "1 stack without a current scan Blog" in page.read("#uncompared")
+    assert "not every stack has a current and complete scan" in page.read("#silenced")
+
+
+def test_acceptance_is_listed_while_it_can_hide_an_edit(shop: MemoryDeployment, finding: str) -> None:
+    accept(finding, expires="2027-02-15")
+    assert "Accepted by user ann year-end run until 2027-02-15" in open_page().read("#silenced")
+
+    for timeout in (90, 120):
+        shop.edit_queue(VisibilityTimeout=timeout)
+        shop.scan()
+        assert "An earlier value was accepted by user ann" in open_page().read("#silenced")
+
+    shop.edit_queue(VisibilityTimeout=60)
+    shop.scan()
+    assert open_page().list_texts("#silenced span.note") == ["Accepted by user ann"]
+
+    for timeout in (30, 90):  # The expected value ends the acceptance.
+        shop.edit_queue(VisibilityTimeout=timeout)
+        shop.scan()
+        assert open_page().read("#silenced .more") == "None."
+
+
+@pytest.mark.parametrize("ending", ["expiry", "deploy"])
+def test_ended_acceptance_is_not_listed(shop: MemoryDeployment, finding: str, ending: str) -> None:
+    accept(finding, expires="2027-01-02")
+    if ending == "expiry":
+        clock.advance(timedelta(days=3))
+    else:
+        kind, url, properties = build_queue("Shop")
+        shop.account.deploy("Shop", Queue=(kind, url, properties | {"VisibilityTimeout": 45}))
+    shop.edit_queue(VisibilityTimeout=90)
+    shop.scan()
+    assert open_page().read("#silenced .more") == "None."
+
+
+def test_ignored_edits_do_not_displace_an_acceptance(
+    shop: MemoryDeployment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("driftwarden.cli.ui.not_watched.MAX_ROWS", 1)
+    shop.account.objects["ignore.toml"] = RULE
+    shop.edit_queue(DelaySeconds=9)
+    shop.scan()
+    shop.watch("Wiki")
+    shop.scan("Wiki")
+    accept(shop.drift("Wiki", VisibilityTimeout=60))
+    page = open_page()
+    assert page.list_texts("#silenced span.note") == ["Accepted by user ann"]
+    assert page.read("#silenced .more").startswith("1 more are not shown")
+
+
+def test_rule_has_its_owner_its_last_day_and_its_matches(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = RULE
+    shop.scan()
+    assert open_page().read(".rule") == (
+        f"Matches nothing now {RULE_SENTENCE} Owner: team-data Added by an unknown author tuned at night "
+        "until 2027-01-10"
+    )
+
+    shop.edit_queue(DelaySeconds=9)
+    shop.scan()
+    page = open_page()
+    assert page.read(".rule").startswith("Matches in 1 stack")
+    assert "Ignored by rule 1 (line 2, owner team-data)" in page.read("#silenced")
+
+    clock.advance(timedelta(days=11))
+    shop.scan()
+    assert open_page().read(".rule .when") == "Expired after 2027-01-10"
+
+
+def test_rule_may_still_match_in_a_stack_that_was_scanned_without_it(shop: MemoryDeployment) -> None:
+    shop.watch("Blog")
+    shop.account.objects["ignore.toml"] = RULE
+    shop.scan("Blog")
+    assert open_page().read(".rule").startswith("No match so far")
+
+
+def test_settings_that_lower_or_delay_alerts_are_listed(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = b"""
+        trusted_accounts = ["444455556666"]
+        [[severity]]
+        type = "AWS::SQS::Queue"
+        level = "low"
+        reason = "only tests"
+        [alerts]
+        digest_below = "high"
+    """
+    shop.scan()
+    text = open_page().read(".rules")
+    assert "of any resource of type AWS::SQS::Queue in any stack as low." in text
+    assert "gives access to 444455556666." in text
+    assert "Send changes below high severity only in the digest." in text
+
+
+@pytest.mark.parametrize("mode", ["drift", "report", "ignore"])
+def test_stack_whose_undeclared_values_send_no_alert_is_listed(empty: MemoryDeployment, mode: str) -> None:
+    empty.account.deploy("Shop", Queue=build_queue("Shop"))
+    empty.fleet.fields["connections"]["undeclared"] = mode
+    empty.run_fleet()
+    assert ("(setting “undeclared”)" in open_page().text) == (mode != "drift")
+
+
+def test_rule_of_the_last_release_is_shown_and_gets_its_sentence_silently(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = RULE
+    shop.scan()
+    store_as_last_release(shop)
+    assert "owner team-data, expires 2027-01-10): tuned at night" in open_page().read(".rule")
+
+    assert shop.scan() == []
+    assert open_page().read(".rule .title") == RULE_SENTENCE
+
+
+def test_later_scan_does_not_reveal_what_an_earlier_scan_masked(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = RULE
+    shop.scan()
+    store_as_last_release(shop, reason="tuned at ***")
+    shop.scan()
+    assert b"at night" not in shop.account.objects[FACTS_KEY]
+    assert open_page().read(".rule").endswith("expires 2027-01-10): tuned at ***")
+
+
+def test_invalid_rule_file_is_named_beside_its_last_valid_rules(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = RULE
+    shop.scan()
+    shop.account.replace_object("ignore.toml", b"[[ignore")
+    shop.scan()
+    page = open_page()
+    assert "Cannot tell The file is invalid" in page.read(".rules")
+    assert page.read(".rule .title") == RULE_SENTENCE
+
+
+def test_rule_file_without_a_valid_version_does_not_look_empty(shop: MemoryDeployment) -> None:
+    shop.account.objects["ignore.toml"] = b"[[ignore"
+    shop.scan()
+    assert open_page().list_texts(".rules :is(.caution, .more)") == ["Cannot tell"]
+
+
+def test_rule_file_that_the_scanners_cannot_read_is_named(shop: MemoryDeployment) -> None:
+    shop.account.denied.add("ignore.toml")
+    shop.scan()
+    assert "ignore.toml" in open_page().read("#uncompared")
+
+
+@pytest.mark.parametrize("body", [None, b"{"], ids=["missing", "corrupt"])
+def test_unreadable_copy_of_the_rules_does_not_look_like_no_rules(
+    shop: MemoryDeployment, body: bytes | None
+) -> None:
+    shop.account.replace_object(FACTS_KEY, body)
+    assert open_page().read(".rules").startswith("Rules Cannot tell")
+
+
+def test_rules_in_the_state_bucket_of_cdkd_are_listed(empty: MemoryDeployment) -> None:
+    empty.watch(source="cdkd")
+    empty.account.objects["cdkd/_driftwarden/ignore.toml"] = RULE
+    empty.scan()
+    page = open_page()
+    assert page.read(".rule .title") == RULE_SENTENCE
+    assert "Cannot tell" not in page.text
+
+
+def test_only_a_running_fleet_watches_resources_outside_stacks(shop: MemoryDeployment) -> None:
+    assert f"Not watched {REGION}" in open_page().read("#outside")
+
+    shop.fleet.table["unmanaged_resources"] = False
+    shop.run_fleet()
+    assert f"Not watched {REGION}" in open_page().read("#outside")
+
+    shop.fleet.table["unmanaged_resources"] = True
+    shop.run_fleet()
+    assert f"Watched {REGION}" in open_page().read("#outside")
+
+    clock.advance(timedelta(hours=3))
+    assert f"Cannot tell {REGION}" in open_page().read("#outside")
+
+
+@pytest.mark.parametrize(
+    ("field", "change", "answer"),
+    [
+        ("marks", {"problem": "LookupEvents was denied"}, "Cannot tell"),
+        ("creationSearches", {"gap": "Resources may be unreported."}, "Cannot tell"),
+        ("creationSearches", {"searchedUntil": "not a time"}, "Cannot tell"),
+        ("selection", {"regions": ["eu-*"]}, "Only IAM is watched"),
+    ],
+    ids=["event history denied", "gap", "corrupt inventory", "other regions"],
+)
+def test_limited_search_outside_stacks_does_not_count_as_watched(
+    empty: MemoryDeployment, field: str, change: dict[str, object], answer: str
+) -> None:
+    empty.account.deploy("Shop", Queue=build_queue("Shop"))
+    empty.run_fleet()
+    key = "fleets/all/inventory.json"
+    inventory = json.loads(empty.account.objects[key])
+    changed = inventory[field] if field == "selection" else inventory[field][0]
+    changed.update(change)
+    empty.account.objects[key] = json.dumps(inventory).encode()
+    assert f"{answer} {REGION}" in open_page().read("#outside")
