@@ -100,6 +100,10 @@ FORCE:
 	@$(PY) $(PIP_INSTALL) --no-deps --require-hashes -r tests/requirements.txt
 	@touch $@
 
+.venv/.demo-stamp: .venv/.deploy-stamp scripts/demo/requirements.txt
+	@$(PY) $(PIP_INSTALL) --require-hashes -r scripts/demo/requirements.txt
+	@touch $@
+
 .emulator/.stamp: tests/e2e/emulator-requirements.txt scripts/make_venv.py $(call force_if_other_python,.emulator)
 	@echo 'Installing the AWS emulator into .emulator ...'
 	$(CREATE_ENVIRONMENT)
@@ -121,7 +125,7 @@ FORCE:
 demo: $(EMULATOR_SETUP)
 	@$(PY) -m scripts.demo $(ARGS)
 
-demo-ui: $(EMULATOR_SETUP)
+demo-ui: .venv/.demo-stamp $(EMULATOR_SETUP)
 	@exec $(PY) -m scripts.interruptible scripts.demo.ui $(ARGS)
 
 smoke: .tools/.stamp
@@ -208,6 +212,7 @@ lock-venv: .venv/.stamp
 	@$(LOCK) $(ARGS) --group pyproject.toml:functions --output-file functions/requirements.txt
 	@$(LOCK) $(ARGS) --all-extras pyproject.toml --group deploy --constraint functions/requirements.txt --output-file tests/requirements.txt
 	@$(LOCK) $(ARGS) --extra infra pyproject.toml --group deploy --constraint tests/requirements.txt --output-file infra/requirements.txt
+	@$(LOCK) $(ARGS) --group pyproject.toml:demo --constraint tests/requirements.txt --output-file scripts/demo/requirements.txt
 
 lock: lock-venv
 	@$(LOCK) $(ARGS) --group pyproject.toml:emulator --output-file tests/e2e/emulator-requirements.txt

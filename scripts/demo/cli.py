@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
@@ -13,11 +14,16 @@ from scripts.emulator.server import Emulator
 _CLI: Final = Path(sys.executable).with_name("driftwarden")
 
 
-def run_cli(emulator: Emulator, *arguments: str, status: int = 0) -> None:
-    """Run `driftwarden` without output. Raises CheckFailed if it has another exit status."""
+def run_cli(
+    emulator: Emulator, *arguments: str, status: int = 0, credentials: Mapping[str, str] | None = None
+) -> None:
+    """Run `driftwarden` without output. Raises CheckFailed if it has another exit status.
+
+    `credentials` are environment variables that replace those of the emulator's administrator.
+    """
     result = subprocess.run(  # noqa: S603
         [_CLI, *arguments],
-        env=emulator.environment,
+        env={**emulator.environment, **(credentials or {})},
         # In a terminal, `revert approve` would ask a question that the captured output hides.
         stdin=subprocess.DEVNULL,
         capture_output=True,

@@ -44,18 +44,27 @@ def test_demo_asks_nothing_and_shows_the_alert_of_the_readme(terminal: int, tmp_
 
 
 @pytest.mark.exhaustive
-def test_ui_demo_serves_its_edits_until_it_is_stopped(tmp_path: Path) -> None:
+def test_ui_demo_serves_a_month_of_edits_until_it_is_stopped(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "scripts.demo.ui", "--no-browser"]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
     with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout
+            assert any("Their clock is moved back" in line for line in process.stdout)
             link = next(line for line in process.stdout if line.startswith("Open ")).split()[1]
             browser = build_opener(HTTPCookieProcessor(), ProxyHandler({}))
             with browser.open(link) as overview:
                 assert b"port 22 is open to the internet" in overview.read()
             with browser.open(f"{overview.url}approvals") as approvals:
                 assert b"Auditors need every version" in approvals.read()
+            with browser.open(f"{overview.url}history?text=by:CiDeploy") as history:
+                intrusion = history.read().decode()
+            for text in ("publicly readable", "administrator access", "port 5432", "d ago", "alice@"):
+                assert text in intrusion
+            with browser.open(f"{overview.url}not-watched") as not_watched:
+                silenced = not_watched.read().decode()
+            for text in ("LegacyReports", "carol@", "Ignore changes to Tags.ticket", "bob@"):
+                assert text in silenced
         finally:
             process.send_signal(signal.SIGTERM)
         assert process.wait() == 0

@@ -20,7 +20,8 @@ def main(arguments: Sequence[str]) -> None:
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     progress = ProgressPrinter()
-    with suppress(KeyboardInterrupt), Emulator() as emulator:
+    # With IAM enforced, the emulator would reject the requests that are signed under the moved clock.
+    with suppress(KeyboardInterrupt), Emulator(enforce_iam=False) as emulator:
         try:
             DemoAccount(emulator).create(progress)
         except DriftwardenError as error:

@@ -4,6 +4,12 @@ Resources:
     Properties:
       BucketName: payments-invoices
       VersioningConfiguration: {Status: Enabled}
+  DatabaseGroup:
+    Type: AWS::EC2::SecurityGroup
+    Properties:
+      GroupDescription: Payments database
+      SecurityGroupIngress:
+        - {IpProtocol: tcp, FromPort: 5432, ToPort: 5432, CidrIp: 10.0.0.0/16}
   WorkerRole:
     Type: AWS::IAM::Role
     Properties:

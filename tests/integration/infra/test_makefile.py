@@ -68,6 +68,13 @@ def test_deploying_installs_no_development_tools(clone: Path) -> None:
     assert [word for word in words if word.endswith("requirements.txt")] == ["infra/requirements.txt"]
 
 
+def test_ui_demo_installs_what_its_moved_clock_needs_but_no_development_tools(clone: Path) -> None:
+    words = list_command_words(clone, "demo-ui")
+    assert "scripts/demo/requirements.txt" in words
+    assert "tests/requirements.txt" not in words
+    assert read_pins("scripts/demo") < read_pins("tests")
+
+
 def test_fast_tests_install_neither_the_emulator_nor_the_cdk_tool(clone: Path) -> None:
     words = list_command_words(clone, "test")
     assert "tests/requirements.txt" in words
