@@ -9,7 +9,13 @@ from botocore.exceptions import BotoCoreError, ClientError, HTTPClientError, Inc
 from botocore.exceptions import ConnectionError as NoConnectionError
 
 from driftwarden.aws.denials import find_caller_policy
-from driftwarden.aws.error_codes import THROTTLING_CODES, format_aws_error, get_error_code, get_error_message
+from driftwarden.aws.error_codes import (
+    THROTTLING_CODES,
+    describe_credential_error,
+    format_aws_error,
+    get_error_code,
+    get_error_message,
+)
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.faults import Fault
 
@@ -34,6 +40,22 @@ def is_server_error(error: BaseException | None) -> bool:
         return is_server_error(error.__cause__)
     status = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
     return bool(status >= HTTPStatus.INTERNAL_SERVER_ERROR) or get_error_code(error) in THROTTLING_CODES
+
+
+def may_have_taken_effect(error: BaseException | None) -> bool:
+    """Return whether a request that raised this botocore error was not refused, but only left unanswered."""
+    return is_aws_unavailable(error) and get_error_code(error) not in THROTTLING_CODES
+
+
+def select_advice(error: BotoCoreError | ClientError, default: str) -> str:
+    """Return what to do about an error. `default` is for one that the resource or a permission can cause."""
+    if isinstance(error, NETWORK_ERRORS):
+        return "AWS did not respond. Check the network connection and any proxy."
+    if is_server_error(error):
+        return "AWS is throttling requests or has a fault, which is usually temporary."
+    if describe_credential_error(error):
+        return "Renew the credentials."
+    return default
 
 
 def find_fault(error: BaseException | None, service: str) -> Fault | None:

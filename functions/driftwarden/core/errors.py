@@ -48,6 +48,10 @@ class AwsUnavailable(DriftwardenError):
     """A scan failed because AWS kept returning server errors, throttled it or could not be reached."""
 
 
+class UnknownOutcomeError(DriftwardenError):
+    """A request that changes something may have taken effect, but its result did not arrive."""
+
+
 class DeploymentNotFound(ConfigurationError):
     """No region that could be searched has the deployment."""
 
@@ -93,6 +97,10 @@ class StateUnreadable(StateError):
 
 class StateConflict(StateError):
     """The state record changed between read and write; nothing was written."""
+
+
+class StateWriteUnconfirmed(StateError, UnknownOutcomeError):
+    """S3 neither confirmed nor refused a write."""
 
 
 class LockHeld(StateError):

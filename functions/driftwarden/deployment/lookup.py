@@ -18,6 +18,7 @@ from pydantic import BaseModel, ValidationError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.errors import select_advice
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import REPORTS_OUTPUT
@@ -255,6 +256,5 @@ def translate_aws_errors(task: str) -> Iterator[None]:
         yield
     except AWS_ERRORS as error:
         operation = getattr(error, "operation_name", "the API")
-        raise ConfigurationError(
-            f"Could not {task} ({format_aws_error(error)}). Check that your credentials can call {operation}."
-        ) from error
+        advice = select_advice(error, f"Check that your credentials can call {operation}.")
+        raise ConfigurationError(f"Could not {task} ({format_aws_error(error)}). {advice}") from error

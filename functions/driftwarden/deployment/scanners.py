@@ -6,12 +6,15 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.core.errors import DriftwardenError, StackNotWatched
+from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.errors import may_have_taken_effect
+from driftwarden.core.errors import DriftwardenError, StackNotWatched, UnknownOutcomeError
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.lookup import Deployment, StackScanTarget, translate_aws_errors
 from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.inventory import build_scan_request
+from driftwarden.storage.s3 import AWS_ERRORS
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +45,22 @@ def invoke_scanner(deployment: Deployment, scanner: StackScanner) -> dict[str, A
     """Invoke a scanner, wait for it, and return its response.
 
     Raises:
-        DriftwardenError: The request or the scan failed.
+        UnknownOutcomeError: The response did not arrive.
+        DriftwardenError: The request was refused, or the scan failed.
     """
     with translate_aws_errors("run the scan"):
-        response = deployment.clients.long_running_lambda_client().invoke(
-            FunctionName=scanner.arn, Payload=json.dumps(scanner.event).encode()
-        )
-        body: dict[str, Any] = json.loads(response["Payload"].read())
+        try:
+            response = deployment.clients.long_running_lambda_client().invoke(
+                FunctionName=scanner.arn, Payload=json.dumps(scanner.event).encode()
+            )
+            body: dict[str, Any] = json.loads(response["Payload"].read())
+        except AWS_ERRORS as error:
+            if not may_have_taken_effect(error):
+                raise
+            raise UnknownOutcomeError(
+                f"It is unknown whether the scan ran ({format_aws_error(error)}). Check the time of the "
+                "stack's last scan in a few minutes, or scan it again."
+            ) from error
     if response.get("FunctionError"):
         raise DriftwardenError(
             f"The scan failed: {body.get('errorMessage', 'see the log of its Lambda function')}"

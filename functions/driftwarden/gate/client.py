@@ -9,10 +9,13 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.errors import wrap_aws_errors
+from driftwarden.aws.error_codes import get_error_code
+from driftwarden.aws.errors import may_have_taken_effect, wrap_aws_errors
+from driftwarden.core.advice import DEFAULT_DEPLOYMENT, format_cli_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import ADDED_GATE_FIELDS, GATE_FIELDS_OUTPUT
 from driftwarden.core.deployment_settings import advise_change
@@ -21,8 +24,7 @@ from driftwarden.core.errors import (
     DriftwardenError,
     ExecutionFailedError,
     GateError,
-    PlanMismatch,
-    UnknownPlan,
+    UnknownOutcomeError,
     UsageError,
 )
 from driftwarden.core.formatting.timestamps import format_timestamp
@@ -32,7 +34,7 @@ from driftwarden.deployment.lookup import Deployment, find_deployment
 from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, RunOutcome, RunStatus
-from driftwarden.gate.execution_verifier import ExecutionVerifier
+from driftwarden.gate.execution_verifier import ExecutionVerifier, poll_until_visible
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
 from driftwarden.gate.run_names import PlanReference, build_run_name
@@ -47,6 +49,7 @@ _OUTPUTS: Final = {
     "decide": "DecideStateMachineArn",
 }
 _TIMEOUT_SECONDS: Final = 900.0
+_RESULT_FIELDS: Final = ("output", "error", "cause")
 _MAX_RECENT_REQUESTS: Final = 50
 _CONCURRENCY: Final = 8
 _OUTDATED_DEPLOYMENT: Final = (
@@ -66,7 +69,11 @@ class GateResources:
 
 
 class RequestSummary(LenientModel):
-    """A request as its run's input has it. `status` is `open`, `decided` or how the run ended."""
+    """A request as its run's input has it.
+
+    `status` is `open`, `decided` or how the run ended. It is `unknown` for a running request whose decision
+    cannot be read, and `unreadable` for an ended request whose outcome cannot be read.
+    """
 
     plan_id: str
     number: int
@@ -80,6 +87,10 @@ class RequestSummary(LenientModel):
     requested_at: str
     expires_at: str
     status: str
+
+    @property
+    def may_be_open(self) -> bool:
+        return self.status in ("open", "unknown")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -109,12 +120,17 @@ class PlanStatus:
 class ApprovalClient:
     """Calls a deployment's approval gate with the caller's own credentials.
 
+    `request`, `cancel` and `decide` raise UnknownOutcomeError if their execution may have started, but its
+    result could not be read.
+
     Attributes:
+        deployment: Its name, for the commands in messages.
         unsupported_fields: The input fields that the deployed release does not know.
     """
 
     clients: Clients
     gate_resources: GateResources
+    deployment: str = DEFAULT_DEPLOYMENT
     unsupported_fields: frozenset[str] = frozenset()
     sleep: Callable[[float], None] = field(default=time.sleep)
 
@@ -139,11 +155,11 @@ class ApprovalClient:
                 f"The deployment {deployment.main.name} does not allow reverts ({', '.join(missing)} "
                 f"missing). To add it, {advise_change('set `revert` to true')}."
             )
-        supported = outputs.get(GATE_FIELDS_OUTPUT, "").split(",")
         return cls(
             clients=deployment.clients,
             gate_resources=GateResources(**{key: outputs[name] for key, name in _OUTPUTS.items()}),
-            unsupported_fields=frozenset(ADDED_GATE_FIELDS).difference(supported),
+            deployment=deployment.main.name,
+            unsupported_fields=find_unsupported_fields(deployment),
         )
 
     def request(self, selection: Mapping[str, Any], reason: str) -> dict[str, Any]:
@@ -193,8 +209,15 @@ class ApprovalClient:
             self.gate_resources.decide, {**fields, "decidedBy": self.clients.caller_arn}
         )
 
-    def list_requests(self) -> list[RequestSummary]:
-        """Return all open requests and the most recent others, each newest first. Raises GateError."""
+    def list_requests(self, warn: Callable[[str], None] | None = None) -> list[RequestSummary]:
+        """Return all open requests and the most recent others, each newest first.
+
+        Args:
+            warn: Gets a sentence about each run that cannot be described, and is therefore left out.
+
+        Raises:
+            GateError: The runs could not be listed or, without `warn`, a run could not be described.
+        """
         paginator = self.clients.retrying_client("stepfunctions").get_paginator("list_executions")
         machine = self.gate_resources.run
         with wrap_aws_errors(GateError, f"The executions of {machine} could not be listed"):
@@ -204,9 +227,17 @@ class ApprovalClient:
             )
             arns = {run["executionArn"] for page in (*running, *recent) for run in page["executions"]}
 
-        summaries = map_concurrently(lambda arn: self._summarize(self._describe_run(arn)), arns, _CONCURRENCY)
-        requests = [summary for summary in summaries if summary]
-        return sorted(requests, key=lambda r: (r.status == "open", r.requested_at, r.number), reverse=True)
+        def summarize(arn: str) -> RequestSummary | None:
+            try:
+                return self._summarize(self._require_execution(arn))
+            except GateError as error:
+                if warn is None:
+                    raise
+                warn(f"A request is missing from the list, and may be waiting. {error}")
+                return None
+
+        requests = filter(None, map_concurrently(summarize, arns, _CONCURRENCY))
+        return sorted(requests, key=lambda r: (r.may_be_open, r.requested_at, r.number), reverse=True)
 
     def _summarize(self, run: Mapping[str, Any]) -> RequestSummary | None:
         """Return None for a run that `revert` cannot have started, because its input is not a request."""
@@ -232,19 +263,15 @@ class ApprovalClient:
 
     def _load_status(self, summary: RequestSummary, run: Mapping[str, Any]) -> str:
         store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
-        ref = StackRef(summary.stack, summary.region, summary.source)
         if run["status"] != "RUNNING":
-            # A run that someone started directly must not show the outcome of the one that it imitates.
-            is_named_correctly = run["name"] == build_run_name(summary.stack, summary.plan_id, summary.number)
-            outcome = store.get_outcome(ref, build_run_id(summary.plan_id, summary.number))
-            if outcome and is_named_correctly:
-                return outcome.ending.value
-            return summary.status
-
-        if store.is_decided(summary.plan_id, summary.number):
-            return "decided"
-        # A missing or altered plan must not hide the other requests. `revert show` reports it.
-        with suppress(UnknownPlan, PlanMismatch):
+            return _load_ending(store, summary, run["name"])
+        try:
+            if store.get_decision(summary.plan_id, summary.number):
+                return "decided"
+        except DriftwardenError:
+            return "unknown"
+        # An unreadable plan or history must not hide the other requests. `revert show` reports it.
+        with suppress(DriftwardenError):
             plan = self.load_plan(summary).plan
             if store.get_ended_findings(plan).is_expired:
                 return RunStatus.EXPIRED.value
@@ -255,33 +282,31 @@ class ApprovalClient:
         store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         return store.get_plan(StackRef(request.stack, request.region, request.source), request.plan_id)
 
-    def get_plan_status(self, id_or_name: str, run_number: int = 0) -> PlanStatus:
+    def get_plan_status(self, id_or_name: str, run_number: int = 0, started: int = 0) -> PlanStatus:
         """Load a plan with the status, decision and outcome of its latest run.
 
         Args:
             id_or_name: The plan id, its first characters, or the name of its latest run.
-            run_number: Load this earlier run instead, if there is one.
+            run_number: Load this earlier run instead.
+            started: The number of a run that was just started, which Step Functions may not show at once.
 
         Raises:
             UnknownPlan: It refers to no plan, to several, or to another run than the latest.
             PlanMismatch: A stored document is invalid.
             PublishError: An S3 call failed.
+            GateError: A run could not be described, or Step Functions does not show a numbered run.
         """
         audit_store = AuditStore(ReportBucket(self.clients, self.gate_resources.reports))
         reference = PlanReference.parse(id_or_name)
         plan = audit_store.find_plan(reference.prefix)
         plan_id = plan.plan_id
 
-        number = 0
-        run: dict[str, Any] = {}
-        while next_run := self._find_run(plan, number + 1):
-            number += 1
-            run = next_run
-        reference.require_latest(plan.plan.stack, plan_id, number)
-        has_later_run = 0 < run_number < number
+        latest, run = self._find_latest_run(plan, run_number or started)
+        reference.require_latest(plan.plan.stack, plan_id, latest)
+        number = run_number or latest
+        has_later_run = number < latest
         if has_later_run:
-            number = run_number
-            run = self._find_run(plan, number)
+            run = self._require_execution(self._build_run_arn(plan, number))
 
         open_findings = audit_store.get_open_findings(plan.plan)
         if not number:
@@ -364,34 +389,78 @@ class ApprovalClient:
                     break
         return arns
 
-    def _find_run(self, plan: PlanDocument, number: int) -> dict[str, Any]:
-        """Describe a run of the plan, or return {} if there is none."""
-        arn_prefix = self.gate_resources.run.replace(":stateMachine:", ":execution:")
-        return self._describe_run(f"{arn_prefix}:{build_run_name(plan.plan.stack, plan.plan_id, number)}")
+    def _find_latest_run(self, plan: PlanDocument, known: int) -> tuple[int, dict[str, Any]]:
+        """Return the number and the description of the latest run, or (0, {}). Run `known` must exist."""
+        number = known or 1
+        arn = self._build_run_arn(plan, number)
+        run = self._poll_execution(arn)
+        if run is None and known:
+            raise _build_missing_error(arn)
+        if run is None:
+            return 0, {}
+        while later := self._describe_execution(self._build_run_arn(plan, number + 1)):
+            number += 1
+            run = later
+        return number, run
+
+    def _build_run_arn(self, plan: PlanDocument, number: int) -> str:
+        name = build_run_name(plan.plan.stack, plan.plan_id, number)
+        return _build_execution_arn(self.gate_resources.run, name)
 
     def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
-        client = self.clients.retrying_client("stepfunctions")
         # An explicit name makes StartExecution idempotent across retries.
         name = str(uuid.uuid4())
+        arn = _build_execution_arn(state_machine_arn, name)
         # Step Functions keeps the input as it is sent.
         execution_input = {**execution_input, "reason": mask_text_credentials(execution_input["reason"])}
-        with wrap_aws_errors(
-            GateError, f"{state_machine_arn.rpartition(':')[2]} could not be started or polled"
-        ):
-            started = client.start_execution(
-                stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)
-            )
-            arn = started["executionArn"]
-            for _ in range(int(_TIMEOUT_SECONDS)):
-                description = client.describe_execution(executionArn=arn)
-                if description["status"] != "RUNNING":
-                    break
-                self.sleep(1)
+        try:
+            with wrap_aws_errors(
+                GateError, f"{state_machine_arn.rpartition(':')[2]} did not confirm the start"
+            ):
+                arn = self.clients.retrying_client("stepfunctions").start_execution(
+                    stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)
+                )["executionArn"]
+        except GateError as error:
+            if may_have_taken_effect(error.__cause__):
+                raise self._build_unknown_outcome(error) from error
+            # A retry gets this error if the first attempt's execution has already ended (StartExecution).
+            if get_error_code(error.__cause__) != "ExecutionAlreadyExists":
+                raise
 
+        try:
+            description = self._wait_for_end(arn)
+        except GateError as error:
+            raise self._build_unknown_outcome(error) from error
         if description["status"] != "SUCCEEDED":
             raise self._build_failure(arn, description, execution_input)
         output: dict[str, Any] = json.loads(description["output"])
         return output
+
+    def _wait_for_end(self, arn: str) -> dict[str, Any]:
+        """Return the description of an ended execution, with its output or its error. Raises GateError."""
+        for _ in range(int(_TIMEOUT_SECONDS)):
+            description = poll_until_visible(partial(self._describe_with_result, arn), self.sleep)
+            if description is None:
+                break
+            if description["status"] != "RUNNING":
+                return description
+            self.sleep(1)
+        raise GateError(f"Step Functions shows no result of {arn} yet.")
+
+    def _describe_with_result(self, arn: str) -> dict[str, Any] | None:
+        """Return None for a stale response, which can have the final status before the result."""
+        match self._describe_execution(arn):
+            case {"status": "SUCCEEDED" | "FAILED", **rest} if rest.keys().isdisjoint(_RESULT_FIELDS):
+                return None
+            case description:
+                return description
+
+    def _build_unknown_outcome(self, error: GateError) -> UnknownOutcomeError:
+        command = format_cli_command(self.deployment, "revert", "list")
+        return UnknownOutcomeError(
+            f"It is unknown whether this took effect. {error}",
+            f"Before you repeat it, check the request with `{command}`.",
+        )
 
     def _build_failure(
         self, arn: str, description: Mapping[str, Any], execution_input: Mapping[str, Any]
@@ -401,14 +470,51 @@ class ApprovalClient:
             return GateError(_OUTDATED_DEPLOYMENT)
         return ExecutionFailedError(f"{_get_failure_cause(description)} (execution {arn})")
 
-    def _describe_run(self, execution: str) -> dict[str, Any]:
-        """Return the response of DescribeExecution, or {} if there is no such execution."""
+    def _require_execution(self, arn: str) -> dict[str, Any]:
+        """Describe an execution that is known to exist. Raises GateError."""
+        if description := self._poll_execution(arn):
+            return description
+        raise _build_missing_error(arn)
+
+    def _poll_execution(self, arn: str) -> dict[str, Any] | None:
+        return poll_until_visible(partial(self._describe_execution, arn), self.sleep)
+
+    def _describe_execution(self, arn: str) -> dict[str, Any] | None:
+        """Return the response of DescribeExecution, or None if it shows no such execution."""
         client = self.clients.retrying_client("stepfunctions")
-        with wrap_aws_errors(GateError, f"{execution} could not be looked up"):
+        with wrap_aws_errors(GateError, f"{arn} could not be looked up"):
             try:
-                return dict(client.describe_execution(executionArn=execution))
+                return dict(client.describe_execution(executionArn=arn))
             except client.exceptions.ExecutionDoesNotExist:
-                return {}
+                return None
+
+
+def find_unsupported_fields(deployment: Deployment) -> frozenset[str]:
+    """Return the input fields that the deployed gate refuses, because it is older than this release."""
+    supported = deployment.main.outputs.get(GATE_FIELDS_OUTPUT, "").split(",")
+    return frozenset(ADDED_GATE_FIELDS).difference(supported)
+
+
+def _load_ending(store: AuditStore, summary: RequestSummary, run_name: str) -> str:
+    # A run that someone started directly must not show the outcome of the one that it imitates.
+    if run_name != build_run_name(summary.stack, summary.plan_id, summary.number):
+        return summary.status
+    ref = StackRef(summary.stack, summary.region, summary.source)
+    with suppress(DriftwardenError):  # `revert show` reports it.
+        if outcome := store.get_outcome(ref, build_run_id(summary.plan_id, summary.number)):
+            return outcome.ending.value
+        # A run that succeeds has stored an outcome, which can be a rejection.
+        if summary.status != "succeeded":
+            return summary.status
+    return "unreadable"
+
+
+def _build_execution_arn(state_machine_arn: str, name: str) -> str:
+    return f"{state_machine_arn.replace(':stateMachine:', ':execution:')}:{name}"
+
+
+def _build_missing_error(arn: str) -> GateError:
+    return GateError(f"Step Functions does not show {arn}. If it was only just started, look again shortly.")
 
 
 def _add_number(fields: dict[str, Any], number: int | None) -> dict[str, Any]:

@@ -7,6 +7,7 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
+from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.property_paths import overlaps
@@ -58,16 +59,23 @@ def log_outcome(bucket: ReportBucket, plan: PlanContent, outcome: RunOutcome) ->
     _write(bucket, plan, outcome, _OUTCOME, outcome.ended_at, partial(_describe_ending, outcome))
 
 
-def list_open_requests(bucket: ReportBucket, now: datetime) -> Iterator[FindingEvent]:
+def list_open_requests(
+    bucket: ReportBucket, now: datetime, warn: Callable[[str], None]
+) -> Iterator[FindingEvent]:
     """Yield the `requested` events of the runs that have neither ended nor expired.
 
+    `warn` gets the error of each request that cannot be read.
+
     Raises:
-        PublishError: An S3 request failed.
+        PublishError: The log could not be listed.
     """
     objects = {item.name: item for item in list_log(bucket, GATE_LOG)}
     for name, item in objects.items():
         if name.endswith(_REQUEST) and name.removesuffix(_REQUEST) + _OUTCOME not in objects:
-            yield from (event for event in item.load(bucket) if event.expires > format_timestamp(now))
+            try:
+                yield from (event for event in item.load(bucket) if event.expires > format_timestamp(now))
+            except PublishError as error:
+                warn(str(error))
 
 
 def _describe_decision(outcome: RunOutcome) -> dict[str, str]:

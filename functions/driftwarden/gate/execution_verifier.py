@@ -98,7 +98,7 @@ class ExecutionVerifier:
                 f"{execution[:300]} may not invoke this step. No action was taken."
             )
 
-        result = self._poll(lambda: self._describe(execution))
+        result = poll_until_visible(lambda: self._describe(execution), self.sleep)
         if result is None or result["stateMachineArn"] not in machines:
             raise UnverifiedInvocationError(
                 f"Execution {execution[:300]} was not found. No action was taken."
@@ -133,7 +133,7 @@ class ExecutionVerifier:
                 return result
             return None
 
-        result = self._poll(find_state)
+        result = poll_until_visible(find_state, self.sleep)
         if result is None:
             raise UnverifiedInvocationError(
                 f"{execution} is not in state {' or '.join(sorted(names))}. No action was taken. "
@@ -216,14 +216,16 @@ class ExecutionVerifier:
                 return None
             raise _build_unavailable_error(execution, error) from error
 
-    def _poll(self, fetch: Callable[[], T | None]) -> T | None:
+
+def poll_until_visible(fetch: Callable[[], T | None], sleep: Callable[[float], None]) -> T | None:
+    """Repeat a read of Step Functions for a few seconds, until it returns something other than None."""
+    result = fetch()
+    for delay in _RETRY_DELAYS:
+        if result is not None:
+            break
+        sleep(delay)
         result = fetch()
-        for delay in _RETRY_DELAYS:
-            if result is not None:
-                break
-            self.sleep(delay)
-            result = fetch()
-        return result
+    return result
 
 
 def _build_expected_input(

@@ -159,23 +159,29 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> bool:
         AcceptedValue.from_scan(state, finding) for item in plan.acceptances for finding in item.findings
     ]
     fields = {"accepted_by": plan.accepted_by, "reason": plan.reason, "expires": plan.expires}
+    known = _list_acceptance_ids(state)
 
     # A value in the state would outlast an acceptance that expires.
     if state.ref.source is not SourceKind.CDKD or plan.expires:
-        store_acceptances(store.control, state.ref, values, **fields)
+        store_acceptances(store.control, state.ref, values, known, **fields)
         return False
 
     with store.control.lock(state.ref, LockOperation.ACCEPT) as lock:
         is_changed = _write_state(store, plan, lock, redactor)
         # If this write fails, the values remain findings and can be accepted again.
-        store_acceptances(store.control, state.ref, values, **fields)
+        store_acceptances(store.control, state.ref, values, known, **fields)
     return is_changed
+
+
+def _list_acceptance_ids(state: StackState) -> set[str]:
+    return {acceptance.id for acceptances in state.acceptances.values() for acceptance in acceptances}
 
 
 def store_acceptances(
     control: ControlStore,
     ref: StackRef,
     values: Sequence[AcceptedValue],
+    known: Collection[str],
     *,
     accepted_by: str,
     reason: str,
@@ -187,11 +193,13 @@ def store_acceptances(
         control: The stack's store.
         ref: The stack.
         values: What to accept.
+        known: The ids of the acceptances that existed when the person reviewed the values.
         accepted_by: The caller's ARN.
         reason: Why the values are correct, without secrets.
         expires: The last day on which they are accepted (ISO 8601, UTC), or "".
 
     Raises:
+        StateConflict: It would replace a newer acceptance.
         StateError: The acceptances cannot be read or written.
     """
     added: dict[str, list[AcceptanceEntry]] = {}
@@ -201,7 +209,7 @@ def store_acceptances(
         )
         added.setdefault(finding.logical_id, []).append(entry)
     if values:
-        control.add_acceptances(ref, values[0].stack_arn, added)
+        control.add_acceptances(ref, values[0].stack_arn, added, known)
 
 
 def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) -> AcceptanceEntry:
@@ -245,7 +253,8 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
     state = store.load(ref)
     if state.unreadable:
         raise StateUnreadable(format_unreadable_state(state))
-    if state.origin.etag != plan.state.origin.etag:
+    has_new_acceptance = _list_acceptance_ids(state) - _list_acceptance_ids(plan.state)
+    if state.origin.etag != plan.state.origin.etag or has_new_acceptance:
         raise StateConflict(
             f"The state of stack {ref.name} changed since it was scanned; nothing was written. "
             "Run the command again."

@@ -191,6 +191,21 @@ def merge_entries(
     return merged
 
 
+def load_replaceable(bucket: StateBucket, key: str, stack_arn: str) -> ResourceEntries:
+    """Return the entries that `update_acceptances` would start from. Raises like `fetch_replaceable`."""
+    if stored := fetch_replaceable(bucket, key):
+        with suppress(InvalidObjectError):
+            return _parse_document(stored.body, stack_arn).resources
+    return {}
+
+
+def list_replaced(
+    entries: Sequence[AcceptanceEntry], paths: Container[PropertyPath]
+) -> list[AcceptanceEntry]:
+    """Return a resource's entries that are in force, and that acceptances of these paths would replace."""
+    return [entry for entry in entries if not entry.has_expired and _is_at_or_below(entry.path, paths)]
+
+
 def _is_at_or_below(path: PropertyPath, others: Container[PropertyPath]) -> bool:
     return any(path[:length] in others for length in range(1, len(path) + 1))
 

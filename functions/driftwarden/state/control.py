@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -25,6 +25,8 @@ from driftwarden.state.acceptances import (
     ResourceEntries,
     attach_acceptances,
     fetch_replaceable,
+    list_replaced,
+    load_replaceable,
     merge_entries,
     update_acceptances,
 )
@@ -192,12 +194,35 @@ class ControlStore:
         """Return a stack's stored acceptances, including ended ones. Raises StateError if that fails."""
         return self._load(self._keys.build_acceptances_key(ref), AcceptanceDocument(resources={}))
 
+    def load_replaceable(self, ref: StackRef, stack_arn: str) -> ResourceEntries:
+        """Return the acceptances to which `add_acceptances` would add. Raises like `check_can_accept`."""
+        return load_replaceable(self.bucket, self._keys.build_acceptances_key(ref), stack_arn)
+
     def add_acceptances(
-        self, ref: StackRef, stack_arn: str, added: Mapping[str, Sequence[AcceptanceEntry]]
+        self,
+        ref: StackRef,
+        stack_arn: str,
+        added: Mapping[str, Sequence[AcceptanceEntry]],
+        known: Container[str] = (),
     ) -> None:
-        """Store acceptances by logical id. Raises like `update_acceptances`."""
-        key = self._keys.build_acceptances_key(ref)
-        update_acceptances(self.bucket, key, stack_arn, partial(merge_entries, added=added))
+        """Store acceptances by logical id. They may replace only those whose `Acceptance.id` is `known`.
+
+        Raises:
+            StateConflict: One of them would replace another acceptance, so none is stored.
+            StateError: See `update_acceptances`.
+        """
+
+        def add(current: ResourceEntries) -> ResourceEntries:
+            for logical_id, entries in added.items():
+                for other in list_replaced(current.get(logical_id, ()), {entry.path for entry in entries}):
+                    if other.to_acceptance().id not in known:
+                        raise StateConflict(
+                            f"{other.accepted_by} has accepted a value of {logical_id} in the meantime, so "
+                            f"your acceptance was not stored in stack {ref.name}. Review it again."
+                        )
+            return merge_entries(current, added)
+
+        update_acceptances(self.bucket, self._keys.build_acceptances_key(ref), stack_arn, add)
 
     def remove_acceptances(
         self, ref: StackRef, stack_arn: str, removed: Sequence[tuple[str, AcceptanceEntry]]

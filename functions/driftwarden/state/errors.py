@@ -17,7 +17,7 @@ from driftwarden.aws.error_codes import (
 )
 from driftwarden.aws.errors import NETWORK_ERRORS
 from driftwarden.aws.validation.session import MalformedResponseError
-from driftwarden.core.errors import StateBucketError, StateConflict, StateError
+from driftwarden.core.errors import StateBucketError, StateConflict, StateError, StateWriteUnconfirmed
 from driftwarden.core.formatting.names import format_s3_uri, format_untrusted
 from driftwarden.resources.spec.iam_actions import get_iam_action
 
@@ -58,12 +58,13 @@ class StateBucketCall:
         """The IAM action that the call needs."""
         return get_iam_action("s3", self.operation)
 
-    @property
-    def side_effect_note(self) -> str:
-        """A sentence that says whether the failed call may have changed the bucket."""
+    def build_error(self, problem: str) -> StateError:
+        """Return an error that also says whether the failed call may have changed the bucket."""
         if self.operation in _WRITES:
-            return "It is not known whether the write took effect; check before retrying."
-        return "Nothing was changed."
+            return StateWriteUnconfirmed(
+                f"{problem} It is not known whether the write took effect; check before retrying."
+            )
+        return StateError(f"{problem} Nothing was changed.")
 
     def __str__(self) -> str:
         return f"s3:{self.operation} on {format_s3_uri(self.bucket, self.key)}"
@@ -104,9 +105,8 @@ def _translate_other_code(error: ClientError, call: StateBucketCall) -> StateErr
             f"{call} ({call.action}) was throttled ({code}) on every retry. "
             "Run again later, or with lower concurrency."
         )
-    return StateError(
-        f"{call} ({call.action}) failed: {format_untrusted(code)}: {_get_message(error)}. "
-        f"{call.side_effect_note}"
+    return call.build_error(
+        f"{call} ({call.action}) failed: {format_untrusted(code)}: {_get_message(error)}."
     )
 
 
@@ -128,9 +128,8 @@ def _translate_access_denied(error: ClientError, call: StateBucketCall) -> State
 
 def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> StateError:
     if isinstance(error, MalformedResponseError):
-        return StateError(
-            f"{call} returned a malformed response ({error.defect}). Check the endpoint and the proxy. "
-            f"{call.side_effect_note}"
+        return call.build_error(
+            f"{call} returned a malformed response ({error.defect}). Check the endpoint and the proxy."
         )
     reason = format_untrusted(error, 500)
     if problem := describe_credential_error(error):
@@ -140,11 +139,11 @@ def _translate_botocore_error(error: BotoCoreError, call: StateBucketCall) -> St
             f"{call} was not sent, because the bucket or the key is not a valid name. Check the names."
         )
     if isinstance(error, NETWORK_ERRORS):
-        return StateError(
+        return call.build_error(
             f"{call} ({call.action}) got no response: {reason}. Check the network and the endpoint, "
-            f"then run again. {call.side_effect_note}"
+            "then run again."
         )
-    return StateError(f"{call} ({call.action}) failed: {reason}. {call.side_effect_note}")
+    return call.build_error(f"{call} ({call.action}) failed: {reason}.")
 
 
 def _get_message(error: ClientError) -> str:

@@ -13,7 +13,13 @@ from typing import Any, Final, TypeVar
 from botocore.exceptions import BotoCoreError, ClientError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.aws.error_codes import NO_SUCH_KEY_OR_DENIED_CODES, format_aws_error, get_error_code
+from driftwarden.aws.error_codes import (
+    NO_SUCH_KEY_OR_DENIED_CODES,
+    format_aws_error,
+    get_error_code,
+    is_denied,
+)
+from driftwarden.aws.errors import select_advice
 from driftwarden.core.errors import PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError, VersionedModel
@@ -161,8 +167,12 @@ class ReportBucket:
 
     def build_error(self, operation: str, key: str, error: BotoCoreError | ClientError) -> PublishError:
         """Wrap an S3 error in a `PublishError` that names the object and what to check."""
+        advice = f"Check that the bucket exists in {self.region}."
+        if is_denied(error):
+            advice = (
+                "Check that the role may use the bucket and its key, and that the expected account owns it."
+            )
         return PublishError(
             f"{operation} on s3://{self.name}/{key} failed ({format_aws_error(error)}). "
-            f"Check that the bucket exists "
-            f"in {self.region} and belongs to the expected account, and that the role may use it and its key."
+            f"{select_advice(error, advice)}"
         )

@@ -317,3 +317,17 @@ def test_accepted_bus_policy_hides_no_later_statement(sandbox: Sandbox, observed
         assert sandbox.find_drift().keys() == {"Bus"}
         sandbox.accept()
         assert sandbox.find_drift() == {}
+
+
+@pytest.mark.parametrize("expires", ["", "2099-12-31"])
+def test_an_acceptance_between_scan_and_write_stops_the_accept(
+    sandbox: Sandbox, queue: str, expires: str
+) -> None:
+    edit(queue, VisibilityTimeout="77")
+    plan = sandbox.plan_accept()
+    accept(sandbox.store, replace(plan, expires="2099-01-08"), sandbox.redactor)
+    document = sandbox.document
+    with pytest.raises(StateConflict):
+        accept(sandbox.store, replace(plan, expires=expires), sandbox.redactor)
+    (entry,) = sandbox.store.control.load_acceptances(REF).resources["Queue"]
+    assert (entry.expires, sandbox.document) == ("2099-01-08", document)

@@ -39,6 +39,15 @@ def use_every_form(browser: Browser, reason: str) -> None:
     assert all(page.status < 500 for page in browser.pages)
 
 
+def open_edits_as_requester(deployment: MemoryDeployment, browser: Browser) -> None:
+    ids = browser.open("/").edit_ids
+    denial = build_client_error("AccessDenied")
+    deployment.fail = lambda _, request: denial if request.get("Prefix") == "fleets/" else None
+    for finding_id in ids:
+        assert "cannot read the scan reports" in browser.open(f"/edits/{finding_id}?refresh=1").text
+    deployment.recover()
+
+
 @pytest.mark.parametrize("source", ["cloudformation", "cdkd"])
 def test_planted_secret_is_in_no_page(
     empty: MemoryDeployment, source: str, monkeypatch: pytest.MonkeyPatch, leaks: Callable[[str, str], bool]
@@ -62,6 +71,7 @@ def test_planted_secret_is_in_no_page(
 
     browser = Browser()
     use_every_form(browser, "undo")
+    open_edits_as_requester(empty, browser)
     pages = "\n".join(str(page.document.select("title, nav, .content")) for page in browser.pages)
     assert "Variables.MODE" in pages
     assert "Variables.URL" in pages

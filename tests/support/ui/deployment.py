@@ -136,6 +136,11 @@ class MemoryDeployment:
         self._outputs = {key: value for key, value in self._outputs.items() if key not in _GATE_OUTPUTS}
         self._install()
 
+    def downgrade_gate(self) -> None:
+        """Give the deployment the outputs of 0.11.0."""
+        del self._outputs["GateInputFields"]
+        self._install()
+
     def fail_with(self, error: Exception, operation: str = "") -> None:
         """Make the person's requests fail, or those whose operation starts with a text."""
         self.fail = lambda name, _: error if name.startswith(operation) else None

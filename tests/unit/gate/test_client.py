@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import chain, repeat
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock, patch
@@ -15,7 +16,7 @@ from botocore.awsrequest import AWSResponse
 from botocore.exceptions import ConnectionClosedError
 
 from driftwarden.aws.clients import Clients
-from driftwarden.core.errors import ConfigurationError, GateError, UnknownPlan
+from driftwarden.core.errors import ConfigurationError, GateError, UnknownOutcomeError, UnknownPlan
 from driftwarden.deployment.lookup import Deployment
 from driftwarden.deployment.region_search import DescribedStack
 from driftwarden.gate.audit_store import AuditStore
@@ -26,6 +27,7 @@ from driftwarden.gate.rules import matches_cancel_input, matches_decide_input
 from driftwarden.gate.run_names import build_run_name
 from tests.support.gate.builders import make_decision, make_document, make_outcome, make_request, make_step
 from tests.support.gate.plans import NOW
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.raw_body import RawBody
 from tests.support.reports.memory_bucket import MemoryBucket
 from tests.support.tables import table
@@ -253,6 +255,7 @@ def load_record(
         "findings ended": ({"has_ended": True}, "expired", ""),
         "approved, and findings ended": ({"decision": DECISION, "has_ended": True}, "decided", ""),
         "finished": ({"status": "SUCCEEDED", "outcome": make_outcome()}, "reverted", ""),
+        "finished without an outcome": ({"status": "SUCCEEDED"}, "unreadable", ""),
         "error": ({"status": "FAILED", "error": "Timeout"}, "failed", "Timeout: FAILED"),
         "stopped with a cause": ({"status": "ABORTED", "cause": "by ann"}, "aborted", "by ann"),
     },
@@ -283,7 +286,8 @@ def test_plan_without_a_run_has_no_execution() -> None:
     service = clients.retrying_client.return_value
     service.exceptions.ExecutionDoesNotExist = LookupError
     service.describe_execution.side_effect = LookupError()
-    client = ApprovalClient(clients=clients, gate_resources=GateResources(reports="reports", **MACHINES))
+    resources = GateResources(reports="reports", **MACHINES)
+    client = ApprovalClient(clients=clients, gate_resources=resources, sleep=lambda seconds: None)
     with patch("driftwarden.gate.client.AuditStore", return_value=store):
         record = client.get_plan_status(PLAN.plan_id)
     assert (record.number, record.execution, record.status, record.request) == (0, "", "", None)
@@ -311,3 +315,40 @@ def test_input_with_a_number_confirms_only_that_run(
         assert matches_decide_input(approved, approval) is matches
         cancelled = approved.model_copy(update={"decision": "cancel"})
         assert matches_cancel_input(cancelled, cancellation) is matches
+
+
+def mock_service(*descriptions: Any) -> Any:
+    """Return a Step Functions client that gives these responses, and then repeats the last."""
+    service = Mock(**{"start_execution.return_value": {"executionArn": "arn:run"}})
+    service.exceptions.ExecutionDoesNotExist = LookupError
+    service.describe_execution.side_effect = chain(descriptions, repeat(descriptions[-1]))
+    return service
+
+
+@pytest.mark.parametrize("stale", [LookupError(), {"status": "SUCCEEDED"}, {"status": "FAILED"}])
+def test_stale_description_is_read_again(make_client: Callable[[Any], ApprovalClient], stale: Any) -> None:
+    service = mock_service(stale, stale, {"status": "SUCCEEDED", "output": '{"missing": 1}'})
+    assert make_client(service).decide("p", "approve", reason="fine") == {"missing": 1}
+
+
+@pytest.mark.parametrize(
+    "response",
+    [LookupError(), {"status": "SUCCEEDED"}, {"status": "RUNNING"}, build_client_error("AccessDenied")],
+)
+def test_started_execution_without_a_result_has_an_unknown_outcome(
+    make_client: Callable[[Any], ApprovalClient], response: Any
+) -> None:
+    client = replace(make_client(mock_service(response)), deployment="Prod")
+    with pytest.raises(UnknownOutcomeError, match="`driftwarden revert list --deployment Prod`"):
+        client.cancel("p", "not needed")
+
+
+def test_retried_start_of_an_ended_execution_gets_its_result(
+    make_client: Callable[[Any], ApprovalClient],
+) -> None:
+    service = mock_service({"status": "SUCCEEDED", "output": '{"missing": 0}'})
+    service.start_execution.side_effect = build_client_error("ExecutionAlreadyExists", status=400)
+    assert make_client(service).decide("p", "approve", reason="fine") == {"missing": 0}
+    name = service.start_execution.call_args.kwargs["name"]
+    arn = f"arn:aws:states:eu-central-1:1:execution:Driftwarden-decide:{name}"
+    service.describe_execution.assert_called_once_with(executionArn=arn)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
+import pytest
+
 from driftwarden.findings.log.event import FindingEvent
 from driftwarden.gate.event_log import list_open_requests, log_outcome, log_request
 from tests.support.gate.builders import (
@@ -85,4 +87,4 @@ def test_open_requests_are_found_without_reading_outcomes(
     log_outcome(bucket, PLAN, make_outcome(**ended))
     bucket.denied.update(bucket.objects)
     log_request(bucket, PLAN, make_request())
-    assert any(list_open_requests(bucket, NOW + timedelta(days=days_later))) is is_open
+    assert any(list_open_requests(bucket, NOW + timedelta(days=days_later), pytest.fail)) is is_open

@@ -21,7 +21,13 @@ from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.gate.documents import SHORT_ID_LENGTH
 from driftwarden.gate.event_log import list_open_requests
 from driftwarden.status.account_check import check_account
-from driftwarden.status.document import FindingRow, FleetReport, StackRow, build_fleet_report
+from driftwarden.status.document import (
+    FindingRow,
+    FleetReport,
+    StackRow,
+    UnreadableLocation,
+    build_fleet_report,
+)
 from driftwarden.status.filters import StackFilter
 from driftwarden.status.loader import EstateStatus
 from driftwarden.storage.s3 import ReportBucket
@@ -72,8 +78,10 @@ def build_status_report(
         UsageError: One of the filters' names is unknown.
     """
     requests = {}
+    request_errors: list[str] = []
     if reports:
-        requests = {event.finding_id: event for event in list_open_requests(reports, now)}
+        events = list_open_requests(reports, now, request_errors.append)
+        requests = {event.finding_id: event for event in events}
 
     unwatched_stacks = {
         StackId(item.account, item.region, item.name, item.source): item
@@ -100,6 +108,9 @@ def build_status_report(
 
     redact = session.redactor.sanitize_text
     unreadable = [item.model_copy(update={"reason": redact(item.reason)}) for item in status.unreadable]
+    unreadable += [
+        UnreadableLocation(location="a revert request", reason=redact(text)) for text in request_errors
+    ]
     # As in `doctor`, nobody is expected to watch a bootstrap stack.
     unwatched = [
         item

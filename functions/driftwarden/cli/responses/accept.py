@@ -23,6 +23,7 @@ from driftwarden.cli.options import check_acceptance_reason
 from driftwarden.cli.responses.proposal import (
     Proposal,
     ProposalResult,
+    advise_on_unknown_outcome,
     confirm_hidden,
     format_rule_diff,
     list_entries,
@@ -41,7 +42,7 @@ from driftwarden.core.property_paths import is_within
 from driftwarden.core.stacks import StackId
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
-from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry
+from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry, list_replaced
 from driftwarden.state.control import ControlStore
 from driftwarden.wording.description import FindingView
 
@@ -269,21 +270,42 @@ class _BucketStore:
         if len(reviewed) > 1:
             effect = "They stop alerting, and no revert undoes them."
         question = f"{_format_request(len(reviewed), expires)}? {effect}"
-        return replace(preview, question=question, apply=partial(self._accept, reviewed, reason, expires))
+        known = self._announce_replaced(reviewed)
+        return replace(
+            preview, question=question, apply=partial(self._accept, reviewed, known, reason, expires)
+        )
 
-    def _accept(self, reviewed: Sequence[_Reviewed], reason: str, expires: str) -> ProposalResult:
+    def _announce_replaced(self, reviewed: Sequence[_Reviewed]) -> set[str]:
+        """Warn of each stored acceptance that would be replaced, and return their ids."""
+        ids = set()
+        for stack, group in group_by(reviewed, lambda entry: entry.item.stack).items():
+            stored = self.controls[stack].load_replaceable(stack.ref, group[0].value.stack_arn)
+            for item, value in group:
+                for entry in list_replaced(stored.get(value.finding.logical_id, ()), [value.finding.path]):
+                    ids.add(entry.to_acceptance().id)
+                    self.session.out.warn(
+                        f"this replaces the acceptance of {item.location} by {entry.accepted_by} "
+                        f"(last day: {entry.expires or 'none'}): {entry.reason or 'no reason'}"
+                    )
+        return ids
+
+    def _accept(
+        self, reviewed: Sequence[_Reviewed], known: set[str], reason: str, expires: str
+    ) -> ProposalResult:
         session = self.session
         stored: list[SelectedFinding] = []
         try:
             for stack, group in group_by(reviewed, lambda entry: entry.item.stack).items():
-                store_acceptances(
-                    self.controls[stack],
-                    stack.ref,
-                    [entry.value for entry in group],
-                    accepted_by=session.clients.caller_arn,
-                    reason=reason,
-                    expires=expires,
-                )
+                with advise_on_unknown_outcome(session, stack):
+                    store_acceptances(
+                        self.controls[stack],
+                        stack.ref,
+                        [entry.value for entry in group],
+                        known,
+                        accepted_by=session.clients.caller_arn,
+                        reason=reason,
+                        expires=expires,
+                    )
                 stored += [entry.item for entry in group]
         except StateError as error:
             if not stored:
@@ -328,7 +350,8 @@ class _BucketStore:
     ) -> ProposalResult:
         for stack, group in group_by(acceptances, lambda item: item.stack).items():
             removed = [(item.logical_id, item.entry) for item in group]
-            self.controls[stack].remove_acceptances(stack.ref, group[0].stack_arn, removed)
+            with advise_on_unknown_outcome(self.session, stack):
+                self.controls[stack].remove_acceptances(stack.ref, group[0].stack_arn, removed)
         self.session.out.print_line("✓ Withdrawn.")
         return rescan_findings(self.session, self.controls, findings)
 

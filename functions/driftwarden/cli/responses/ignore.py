@@ -25,6 +25,7 @@ from driftwarden.cli.responses.matches import find_matches, locate_rules
 from driftwarden.cli.responses.proposal import (
     Proposal,
     ProposalResult,
+    advise_on_unknown_outcome,
     confirm_hidden,
     format_rule_diff,
     list_entries,
@@ -154,7 +155,8 @@ def _propose(
     def apply() -> ProposalResult:
         for draft in drafts.values():
             if draft.has_changes:
-                draft.save()
+                with advise_on_unknown_outcome(session, findings[0].stack):
+                    draft.save()
         if not selector.reports:
             return ProposalResult()
         return _update_status(session, findings, changes, is_withdrawal=is_withdrawal)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from driftwarden.cli.lookup.rescan import rescan_stacks
@@ -10,10 +11,11 @@ from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.options import normalize_expiry
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.advice import format_cli_command
-from driftwarden.core.errors import PublishError, UsageError
+from driftwarden.core.advice import format_cli_command, format_stack_command
+from driftwarden.core.errors import PublishError, StateWriteUnconfirmed, UsageError
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.wording.description import Entry, describe_edits
 
@@ -24,7 +26,7 @@ class ProposalResult:
 
     Attributes:
         still_open: The proposal's findings that are open after the rescan, with their previewed values.
-        is_rescanned: Whether all their stacks were scanned. If not, `still_open` may be incomplete.
+        is_rescanned: Whether they were all checked again. If not, `still_open` may be incomplete.
         notes: What to expect from now on. The session's output has them too.
     """
 
@@ -45,7 +47,7 @@ class Proposal:
         warnings: Cautions about the change. Those about the lookup, such as a skipped id, are in the
             session's output.
         apply: Stores the previewed change without reading the values again, and runs the scanners. It raises
-            DriftwardenError if the write fails, or if the rule file or a withdrawn acceptance has changed.
+            DriftwardenError if the write fails, or if the rule file or an affected acceptance has changed.
     """
 
     question: str
@@ -85,11 +87,22 @@ def format_rule_diff(session: CommandSession, diff: Iterable[str]) -> list[str]:
     return lines
 
 
+@contextmanager
+def advise_on_unknown_outcome(session: CommandSession, stack: StackId) -> Iterator[None]:
+    """If S3 does not confirm a write in the block, add to the error how to find out whether it was stored."""
+    try:
+        yield
+    except StateWriteUnconfirmed as error:
+        command = format_stack_command(session.deployment.name, "scan", stack)
+        advice = f"To check, scan the stack, and see whether the edit is open: `{command}`"
+        raise StateWriteUnconfirmed(*error.lines, advice) from error
+
+
 def rescan_findings(
     session: CommandSession, stacks: Collection[StackId], findings: Sequence[SelectedFinding]
 ) -> ProposalResult:
     """Run the scanners of the stacks, and return which findings are then open. A failure only warns."""
-    open_ids: set[str] = set()
+    states: dict[str, FindingState] = {}
     unknown = set(stacks)
     for stack in rescan_stacks(session, stacks):
         try:
@@ -97,9 +110,16 @@ def rescan_findings(
         except PublishError as error:
             session.out.warn(f"the result of the scan of {stack.description} is unknown. {error}")
             continue
-        open_ids.update(map(history.get_id, history.open_findings))
+        states |= {history.get_id(finding): finding.state for finding in history.open_findings}
         unknown.remove(stack)
-    still_open = [item for item in findings if item.id in open_ids]
+
+    still_open = []
+    for item in findings:
+        if states.get(item.id) is FindingState.UNKNOWN:
+            session.out.warn(f"the change is stored, but the scan could not check {item.location}.")
+            unknown.add(item.stack)
+        elif item.id in states:
+            still_open.append(item)
     return ProposalResult(still_open=still_open, is_rescanned=not unknown)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.cli.lookup.rescan import run_scanner
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.errors import DriftwardenError, iter_causes
+from driftwarden.core.errors import DriftwardenError, UnknownOutcomeError, iter_causes
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.watched import WatchedStacks
 
@@ -17,11 +17,14 @@ def scan_stack(session: CommandSession, stack: StackId) -> str:
         An empty string, or redacted sentences that say why the scan was skipped or failed.
 
     Raises:
+        UnknownOutcomeError: The scanner's response did not arrive.
         DriftwardenError: The deployment was not found, or AWS denied a request or refused the credentials.
     """
     deployment = session.deployment.find()
     try:
         reason = run_scanner(deployment, WatchedStacks(deployment.reports, deployment), stack)
+    except UnknownOutcomeError:
+        raise
     except DriftwardenError as error:
         if is_denied(error) or any(map(describe_credential_error, iter_causes(error))):
             raise

@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 from http import HTTPStatus
+from typing import Literal
 
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.cli.invocation import describe_error
 from driftwarden.cli.policies import advise_on_denial
 from driftwarden.cli.ui.frame import PageMessage
-from driftwarden.core.errors import CredentialsError, DriftwardenError, UnknownPlan, UsageError, iter_causes
+from driftwarden.core.errors import (
+    CredentialsError,
+    DriftwardenError,
+    StateConflict,
+    UnknownOutcomeError,
+    UnknownPlan,
+    UsageError,
+    iter_causes,
+)
 from driftwarden.core.finding_ids import describe_unknown_id
 from driftwarden.secrets.by_value.redact import Redactor
 
@@ -32,7 +41,7 @@ class OutdatedPageError(UsageError):
 
 
 def find_credential_problem(error: Exception) -> str:
-    """Return what is wrong with the credentials, or "". The outer errors would advise checking a bucket."""
+    """Return what is wrong with the credentials, or ""."""
     for cause in iter_causes(error):
         if isinstance(cause, CredentialsError):
             return str(cause)
@@ -45,8 +54,15 @@ def describe_failure(error: Exception, command: str, redactor: Redactor) -> tupl
     """Return what happened and what to do. `command` is the one that needs the same permissions."""
     lines = list(describe_error(error))
     title = "That did not work"
+    tone: Literal["warning", "critical"] = "critical"
     status = HTTPStatus.CONFLICT
-    if problem := find_credential_problem(error):
+    problem = find_credential_problem(error)
+    if any(isinstance(cause, UnknownOutcomeError) for cause in iter_causes(error)):
+        title = "The outcome is unknown"
+        tone = "warning"
+        status = HTTPStatus.GATEWAY_TIMEOUT
+        lines.append(problem)
+    elif problem:
         title = "Sign in to AWS again"
         status = HTTPStatus.SERVICE_UNAVAILABLE
         lines = [
@@ -60,9 +76,9 @@ def describe_failure(error: Exception, command: str, redactor: Redactor) -> tupl
     elif isinstance(error, UnknownTargetError | UnknownPlan):
         title = "Not found"
         status = HTTPStatus.NOT_FOUND
-    elif isinstance(error, OutdatedPageError):
+    elif isinstance(error, OutdatedPageError | StateConflict):
         title = "Review it again"
     elif not isinstance(error, DriftwardenError):
         status = HTTPStatus.INTERNAL_SERVER_ERROR
     lines = [redactor.sanitize_text(line) for line in lines if line]
-    return PageMessage("critical", title, lines, commands=[command]), status
+    return PageMessage(tone, title, lines, commands=[command]), status

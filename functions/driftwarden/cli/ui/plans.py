@@ -32,14 +32,16 @@ class PlanPages:
             gate = self._workspace.open_gate()
         except ConfigurationError as error:
             return self._site.render("ui/approvals.html.j2", "approvals", now, unavailable=str(error))
-        requests = gate.list_requests()
+        problems: list[str] = []
+        requests = gate.list_requests(problems.append)
         self._update_navigation()
-        self._workspace.open_plans = frozenset(item.plan_id for item in requests if item.status == "open")
+        self._workspace.open_plans = frozenset(item.plan_id for item in requests if item.may_be_open)
         return self._site.render(
             "ui/approvals.html.j2",
             "approvals",
             now,
             unavailable="",
+            problems=list(map(self._workspace.redactor.sanitize_text, problems)),
             requests=list(zip(requests, map_concurrently(partial(_summarize, gate), requests), strict=True)),
             describe_state=describe_state,
             format_scope=format_scope,
@@ -47,7 +49,9 @@ class PlanPages:
 
     def show(self, plan_id: str, message: PageMessage | None = None) -> Response:
         now = datetime.now(UTC)
-        status = self._workspace.open_gate().get_plan_status(plan_id, request.args.get("run", 0, type=int))
+        gate = self._workspace.open_gate()
+        started = request.args.get("started", 0, type=int)
+        status = gate.get_plan_status(plan_id, request.args.get("run", 0, type=int), started)
         plan = lay_out_plan(status)
         if not plan.is_open:
             self._workspace.invalidate()  # No page may list a reverted edit as open.
@@ -58,7 +62,14 @@ class PlanPages:
         elif not status.has_later_run:
             self._workspace.open_plans -= {status.plan.plan_id}
         return self._site.render(
-            "ui/plan.html.j2", "approvals", now, message, status=status, plan=plan, split_at_ids=split_at_ids
+            "ui/plan.html.j2",
+            "approvals",
+            now,
+            message,
+            status=status,
+            plan=plan,
+            split_at_ids=split_at_ids,
+            is_gate_outdated=bool(gate.unsupported_fields),
         )
 
     def _update_navigation(self) -> None:

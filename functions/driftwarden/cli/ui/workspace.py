@@ -15,7 +15,7 @@ from driftwarden.cli.lookup.status import add_unwatched_stacks, build_status_rep
 from driftwarden.cli.options import DriftAction
 from driftwarden.cli.output.recorded import RecordedOutput
 from driftwarden.cli.session import CommandSession, build_session
-from driftwarden.core.errors import CredentialsError
+from driftwarden.core.errors import CredentialsError, PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.lookup import Deployment
 from driftwarden.findings.log.event import EventType
@@ -216,8 +216,10 @@ def _load_history(
     if last:
         recent = load_recent_events(reports, listing, last.recent.bodies, last.recent)
         rows = _update_rows(last, recent)
-    else:  # The page function's copy saves up to 1,000 requests.
-        cache = reports.load(EVENT_CACHE_KEY, EventCache) or EventCache(bodies={})
+    else:
+        cache = EventCache(bodies={})
+        with suppress(PublishError):  # The page function's copy only saves up to 1,000 requests.
+            cache = reports.load(EVENT_CACHE_KEY, EventCache) or cache
         recent = load_recent_events(reports, listing, cache.bodies)
         rows = list_history_rows(recent)
     recent.omitted = list(map(redactor.sanitize_text, recent.omitted))

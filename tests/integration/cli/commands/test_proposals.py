@@ -110,10 +110,10 @@ def test_accepted_finding_is_refused_with_the_options_of_the_session(shop: Shop)
 
 def test_acceptance_that_was_replaced_after_the_preview_is_not_withdrawn(shop: Shop) -> None:
     ids = [shop.tag, shop.queue]
-    replacement = propose_acceptance(shop.session, [shop.queue], reason="needed for the import")
     propose_acceptance(shop.session, ids, reason=REASON).apply()
     withdrawal = propose_acceptance_withdrawal(shop.session, ids)
-    replacement.apply()
+    propose_acceptance_withdrawal(shop.session, [shop.queue]).apply()
+    propose_acceptance(shop.session, [shop.queue], reason="needed for the import").apply()
     with pytest.raises(StateConflict, match="has changed since it was shown"):
         withdrawal.apply()
     assert len(list_entries(shop.stack)) == 2

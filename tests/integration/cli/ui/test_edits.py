@@ -246,3 +246,35 @@ def test_value_of_an_earlier_report_is_not_shown_as_live(shop: MemoryDeployment,
     assert "77" in page.read("h1")
     assert "60" not in page.read(".values")
     assert page.buttons == ["Scan the stack"]
+
+
+def test_old_preview_does_not_replace_a_newer_acceptance(shop: MemoryDeployment, finding: str) -> None:
+    preview = Browser().open_edit(finding).press("Preview acceptance", reason="tuned")
+    # Without the scan after it, the edit still looks open.
+    shop.fail_with(deny("Invoke"), "Invoke")
+    newer = Browser().open_edit(finding).press("Preview acceptance", reason="sale", expires="2099-01-08")
+    newer.press("Accept")
+    shop.recover()
+
+    refused = preview.press("Accept")
+    assert refused.headline == "Review it again"
+    (key,) = (key for key in shop.account.objects if key.startswith("acceptances/"))
+    assert b"2099-01-08" in shop.account.objects[key]
+
+    again = refused.press("Preview acceptance")
+    assert "(last day: 2099-01-08): sale" in again.text
+    assert again.press("Accept").headline == "Accepted"
+    assert b"2099-01-08" not in shop.account.objects[key]
+
+
+@pytest.mark.parametrize(
+    ("preview", "button"), [("Preview acceptance", "Accept"), ("Preview rule", "Add rule")]
+)
+def test_value_that_the_next_scan_cannot_read_is_not_called_uncovered(
+    shop: MemoryDeployment, finding: str, preview: str, button: str
+) -> None:
+    page = Browser().open_edit(finding).press(preview, reason="tuned")
+    shop.account.fault = "GetQueueAttributes"
+    result = page.press(button)
+    assert result.headline.endswith("This page shows it after the next scan")
+    assert "is stored, but the scan could not check Queue:VisibilityTimeout" in result.text

@@ -2,22 +2,62 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import Any
-from unittest.mock import ANY
+from unittest.mock import ANY, Mock
 
+import pytest
+from botocore.exceptions import EndpointConnectionError, ReadTimeoutError
+
+from driftwarden.core.errors import PublishError
+from driftwarden.storage.keys import EVENT_CACHE_KEY, GATE_LOG, RULE_FILE_FACTS
 from tests.support.cli.deployment_lookup import deny
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import ACCOUNT, CALLER, build_client_error
-from tests.support.ui.browser import Browser
+from tests.support.ui.browser import Browser, Page
 from tests.support.ui.deployment import MemoryDeployment
 
 EXPIRED = build_client_error("ExpiredToken", message="The provided token has expired.")
+TIMEOUT = ReadTimeoutError(endpoint_url="https://aws.example")
+THROTTLED = build_client_error("ThrottlingException", status=400)
 SIGN_IN = "Sign in to AWS again"
+UNKNOWN = "The outcome is unknown"
+ACTIONS = {
+    "Request revert": "Revert requested",
+    "Approve and revert": "Your approval was recorded",
+    "Reject": "Rejected",
+    "Cancel request": "Cancelled",
+    "Accept": "Accepted",
+    "Add rule": "Rule added",
+    "Withdraw": "Withdrawn",
+    "Scan the stack": "The scan has finished",
+}
+"""The result of each button that writes."""
 
 
 def expire_once(deployment: MemoryDeployment, operation: str) -> None:
     errors = iter([EXPIRED])
     deployment.fail = lambda name, _: next(errors, None) if name == operation else None
+
+
+def prepare_action(finding: str, button: str) -> tuple[Page, dict[str, Any]]:
+    """Return a page that has one of `ACTIONS`, and what to type into its form."""
+    page = Browser().open_edit(finding)
+    if button in ("Approve and revert", "Reject", "Cancel request"):
+        page = page.press("Request revert", reason="undo")
+    if button in ("Accept", "Withdraw"):
+        page = page.press("Preview acceptance", reason="tuned")
+    if button == "Withdraw":
+        page = page.press("Accept").press("Withdraw the acceptance")
+    if button == "Add rule":
+        page = page.press("Preview rule", reason="tuned")
+    if button in ("Accept", "Withdraw", "Add rule", "Scan the stack"):
+        return page, {}
+    return page, {"reason": "checked"}
+
+
+def fail_on_key(deployment: MemoryDeployment, prefix: str, error: Exception = TIMEOUT) -> None:
+    deployment.fail = lambda _, request: error if request.get("Key", "").startswith(prefix) else None
 
 
 def limit_to_approver(operation: str, request: dict[str, Any]) -> Exception | None:
@@ -49,7 +89,8 @@ def test_form_is_not_sent_again_by_itself(shop: MemoryDeployment, finding: str) 
     page = Browser().open_edit(finding)
     expire_once(shop, "DescribeExecution")
     failed = page.press("Request revert", reason="undo")
-    assert failed.headline == SIGN_IN
+    assert failed.headline == UNKNOWN
+    assert "renew the credentials" in failed.text
     assert shop.list_writes() == ["StartExecution"]
     assert "Review the requested revert" in failed.text
 
@@ -145,3 +186,160 @@ def test_command_explains_a_wrong_id_and_a_missing_deployment(empty: MemoryDeplo
     result = invoke_cli_without_capsys("ui", "--deployment", "Driftwarden@us-east-1")
     assert result.status == 1
     assert "drift --format html" in result.err
+
+
+@pytest.mark.parametrize("button", ACTIONS)
+def test_result_is_shown_although_the_next_page_cannot_be_loaded(
+    shop: MemoryDeployment, finding: str, button: str
+) -> None:
+    page, typed = prepare_action(finding, button)
+    shop.requests.clear()
+    shop.fail = lambda name, _: TIMEOUT if name == "ListObjectsV2" and shop.list_writes() else None
+    result = page.press(button, **typed)
+    assert result.headline == ACTIONS[button]
+    assert "The rest of this page could not be loaded" in result.text
+    assert result.buttons == []
+    shop.recover()
+    assert result.follow("Load the page again").status == 200
+
+
+@pytest.mark.parametrize("button", ACTIONS)
+def test_write_without_a_response_has_an_unknown_outcome_and_a_way_to_check(
+    shop: MemoryDeployment, finding: str, button: str
+) -> None:
+    page, typed = prepare_action(finding, button)
+    shop.requests.clear()
+    shop.fail = lambda *_: TIMEOUT if shop.list_writes() else None
+    result = page.press(button, **typed)
+    assert result.headline == UNKNOWN
+    assert any(
+        way in result.text for way in ("driftwarden revert list", "driftwarden scan Shop", "last scan")
+    )
+    assert result.buttons == []
+
+
+@pytest.mark.parametrize("button", ["Request revert", "Accept", "Scan the stack"])
+def test_throttled_write_is_known_to_have_failed(shop: MemoryDeployment, finding: str, button: str) -> None:
+    page, typed = prepare_action(finding, button)
+    shop.requests.clear()
+    shop.fail = lambda *_: THROTTLED if shop.list_writes() else None
+    result = page.press(button, **typed)
+    assert result.headline not in (UNKNOWN, ACTIONS[button])
+    assert "ThrottlingException" in result.text
+
+
+def test_failed_read_before_a_write_is_no_unknown_outcome(shop: MemoryDeployment, finding: str) -> None:
+    preview, _ = prepare_action(finding, "Accept")
+    fail_on_key(shop, "acceptances/")
+    failed = preview.press("Accept")
+    assert failed.headline == "That did not work"
+    assert "Nothing was changed" in failed.text
+
+
+@pytest.mark.parametrize(
+    ("error", "advice"),
+    [
+        (TIMEOUT, "Check the network"),
+        (EndpointConnectionError(endpoint_url="https://aws.example"), "Check the network"),
+        (THROTTLED, "usually temporary"),
+        (EXPIRED, "Renew the credentials"),
+        (deny("ListObjectsV2"), "may use the bucket"),
+        (build_client_error("NoSuchBucket", status=404), "bucket exists"),
+    ],
+)
+def test_advice_fits_the_cause_of_a_failed_read(
+    shop: MemoryDeployment, error: Exception, advice: str
+) -> None:
+    shop.fail_with(error, "ListObjectsV2")
+    printed = " ".join(invoke_cli_without_capsys("status").err.split())
+    assert advice in printed
+    assert ("bucket exists" in printed) == (advice == "bucket exists")
+
+
+@pytest.mark.parametrize("fault", ["corrupt", "denied"])
+def test_edit_of_an_unreadable_history_does_not_look_ended(
+    shop: MemoryDeployment, finding: str, fault: str
+) -> None:
+    if fault == "corrupt":
+        shop.account.objects |= {key: b"{" for key in shop.account.objects if key.startswith("findings/")}
+    else:
+        fail_on_key(shop, "findings/", deny("GetObject"))
+    page = Browser().open_edit(finding)
+    assert "may still be open" in page.text
+    assert "has ended" not in page.text
+
+
+def test_unreadable_request_or_event_cache_hides_no_edit(shop: MemoryDeployment, finding: str) -> None:
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    fail_on_key(shop, GATE_LOG)
+    assert finding in Browser().open("/").edit_ids
+    printed = invoke_cli_without_capsys("status").out
+    assert finding in printed
+    assert "a revert request" in printed
+    fail_on_key(shop, EVENT_CACHE_KEY)
+    assert finding in Browser().open("/").edit_ids
+
+
+def test_unreadable_record_of_the_rules_hides_no_edit(shop: MemoryDeployment, finding: str) -> None:
+    shop.fail = lambda _, request: TIMEOUT if request.get("Prefix") == RULE_FILE_FACTS else None
+    result = invoke_cli_without_capsys("status")
+    assert finding in result.out
+    assert "it is unknown whether each ignore rule" in result.err
+
+
+def test_unreadable_report_of_another_edit_does_not_hide_an_edit(
+    shop: MemoryDeployment, finding: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(
+        "driftwarden.cli.ui.choices.list_open_findings", Mock(side_effect=PublishError("No."))
+    )
+    assert "Request revert" in Browser().open_edit(finding).buttons
+
+
+def test_requester_sees_the_edit_and_a_command_that_requests_its_revert(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    shop.fail = lambda name, request: None if name == "StartExecution" else limit_to_approver(name, request)
+    browser = Browser(finding[:20])
+    page = browser.open(browser.start_path)
+    assert (page.status, page.buttons) == (200, [])
+    assert "VisibilityTimeout changed from 30 to 60" in page.text
+    assert "role ops" in page.text
+    (command,) = page.commands
+    assert "is awaiting approval" in invoke_cli_without_capsys(*shlex.split(command)[1:]).out
+    assert browser.open_edit("0" * 12 + finding[12:]).status == 404
+
+    shop.edit_queue(VisibilityTimeout=30)
+    shop.scan()
+    ended = page.reload()
+    assert ("This edit has ended" in ended.text, ended.commands) == (True, [])
+
+
+def test_requester_gets_no_command_without_a_gate(shop: MemoryDeployment) -> None:
+    shop.remove_gate()
+    finding = shop.drift(VisibilityTimeout=60)
+    shop.fail = limit_to_approver
+    page = Browser().open_edit(finding)
+    assert ("from 30 to 60" in page.text, page.commands) == (True, [])
+
+
+def test_outdated_gate_is_named_instead_of_buttons_that_it_would_refuse(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    plan_path = Browser().open_edit(finding).press("Request revert", reason="undo").path
+    shop.downgrade_gate()
+    browser = Browser()
+    for path in (plan_path, f"/selection?id={finding}", f"/edits/{finding}"):
+        page = browser.open(path)
+        assert "Upgrade the deployment" in page.text
+        assert not {"Request revert", "Approve and revert", "Reject", "Cancel request"} & set(page.buttons)
+    assert "already awaiting approval" in invoke_cli_without_capsys(*shlex.split(page.commands[0])[1:]).out
+
+
+def test_status_of_a_named_bucket_says_that_it_cannot_see_a_stopped_fleet(
+    shop: MemoryDeployment, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("REPORTS_BUCKET")
+    for arguments, is_said in ((["--reports-bucket", "reports"], True), ([], False)):
+        printed = " ".join(invoke_cli_without_capsys("status", *arguments).out.split())
+        assert ("A fleet that has stopped" in printed) is is_said

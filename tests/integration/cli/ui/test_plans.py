@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
 import pytest
 
@@ -21,8 +22,8 @@ from tests.support.gate.builders import (
     make_verification,
 )
 from tests.support.gate.plans import make_refusal, make_resource
-from tests.support.gate.step_functions import RUN
-from tests.support.memory.memory_aws import ACCOUNT, CALLER
+from tests.support.gate.step_functions import RUN, FakeServiceError
+from tests.support.memory.memory_aws import ACCOUNT, CALLER, build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue, build_security_group
 from tests.support.ui.browser import Browser, Page
@@ -302,3 +303,71 @@ def test_edit_drops_a_request_that_another_person_has_just_rejected(
     Browser().open("/approvals").follow("Awaiting approval").press("Reject", reason="not now")
     shop.finish_run("rejected")
     assert "Review the requested revert" not in browser.open_edit(finding).text
+
+
+@pytest.mark.parametrize("fault", ["corrupt", "AccessDenied", "SlowDown"])
+@pytest.mark.parametrize(
+    ("prefix", "states"),
+    [
+        ("outcomes/", ["Awaiting approval", "Outcome unreadable"]),
+        ("findings/", ["Awaiting approval", "Rejected"]),
+        ("plans/", ["Awaiting approval", "Rejected"]),
+    ],
+)
+def test_unreadable_record_hides_no_request(
+    shop: MemoryDeployment, finding: str, plan: Page, prefix: str, states: list[str], fault: str
+) -> None:
+    plan.press("Reject", reason="not now")
+    shop.finish_run("rejected")
+    Browser().open_edit(finding).press("Request revert", reason="again")
+    if fault == "corrupt":
+        shop.account.objects |= {key: b"{}" for key in shop.account.objects if key.startswith(prefix)}
+    else:
+        error = build_client_error(fault)
+        shop.fail = lambda _, request: error if request.get("Key", "").startswith(prefix) else None
+    assert Browser().open("/approvals").list_texts("main .pill") == states
+    assert "again" in invoke_cli_without_capsys("revert", "list").out
+
+
+def test_request_with_an_unreadable_decision_does_not_look_ended(shop: MemoryDeployment, plan: Page) -> None:
+    error = build_client_error("SlowDown")
+    shop.fail = lambda _, request: error if request.get("Key", "").startswith("decisions/") else None
+    page = plan.follow("Approvals")
+    assert (page.read("main .pill"), page.read(".badge")) == ("State unknown", "1 waiting")
+    assert "Earlier requests" not in page.text
+
+
+def test_request_that_cannot_be_described_is_named_beside_the_others(
+    shop: MemoryDeployment, plan: Page
+) -> None:
+    error = build_client_error("ThrottlingException")
+    name = shop.gate.last_plan["name"]
+    shop.fail = lambda _, request: error if request.get("executionArn", "").endswith(name) else None
+    assert "No request is waiting" not in plan.follow("Approvals").text
+    alone = invoke_cli_without_capsys("revert", "list")
+    assert (alone.status, alone.out) == (1, "")
+
+    Browser().open_edit(shop.drift(DelaySeconds=9)).press("Request revert", reason="second")
+    for text in (plan.follow("Approvals").text, invoke_cli_without_capsys("revert", "list").output):
+        assert "second" in text
+        assert "A request is missing" in text
+
+
+def test_repeated_request_is_shown_although_its_run_is_not_visible_at_once(
+    shop: MemoryDeployment, finding: str, plan: Page, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("driftwarden.gate.execution_verifier._RETRY_DELAYS", (0, 0))
+    plan.press("Reject", reason="not now")
+    shop.finish_run("rejected")
+    stale_reads = [FakeServiceError("ExecutionDoesNotExist")] * 2
+
+    def hide_run(_: str, request: dict[str, Any]) -> Exception | None:
+        if stale_reads and request.get("executionArn", "").endswith("-2"):
+            return stale_reads.pop()
+        return None
+
+    shop.fail = hide_run
+    browser = Browser()
+    again = browser.open_edit(finding).press("Request revert", reason="again")
+    assert (again.read("main .pill"), stale_reads) == ("Awaiting approval", [])
+    assert "Step Functions does not show" in browser.open(f"{again.path}?run=3").text

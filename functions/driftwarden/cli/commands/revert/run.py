@@ -70,7 +70,12 @@ def show_plan(options: PlanOptions) -> int:
 def print_requests(options: DeploymentOptions) -> int:
     """Print the open and the recent requests."""
     gate = _GateSession(options)
-    requests = gate.client.list_requests()
+    problems: list[str] = []
+    requests = gate.client.list_requests(problems.append)
+    for problem in problems:
+        gate.out.warn(problem)
+    if problems and not requests:
+        return FAILED
     gate.print_result([request.to_dict() for request in requests], render_requests(requests))
     return SUCCESS
 

@@ -20,7 +20,7 @@ from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.cli.walkthrough.items import iter_stored_items
 from driftwarden.cli.walkthrough.run import walk_through
 from driftwarden.core.advice import format_cli_command
-from driftwarden.core.errors import ConfigurationError
+from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.sanitize import escape_controls
@@ -38,6 +38,10 @@ from driftwarden.storage.s3 import ReportBucket
 from driftwarden.wording.display import format_gap_count
 
 _MAX_UNWATCHED_NAMES: Final = 5
+_NO_DEPLOYMENT_READ: Final = (
+    "The deployment was not read, because --reports-bucket or its environment variable is set. A fleet that "
+    "has stopped and a listed stack that was never scanned are therefore not shown."
+)
 _NO_UNMANAGED: Final = (
     "No open finding is about a resource that belongs to no stack. "
     "Only fleets look for such resources, and only for new ones."
@@ -56,8 +60,11 @@ def run_status(options: StatusOptions) -> int:
     now = datetime.now(UTC)
     reports, status = _load(session, now)
     if reports:
-        for warning in find_unused_rules(reports, status):
-            session.out.warn(warning)
+        try:
+            for warning in find_unused_rules(reports, status):
+                session.out.warn(warning)
+        except PublishError as error:
+            session.out.warn(f"it is unknown whether each ignore rule still matches. {error}")
 
     add_unwatched_stacks(session, status, options.regions)
 
@@ -85,7 +92,9 @@ def run_status(options: StatusOptions) -> int:
 def _load(session: CommandSession, now: datetime) -> tuple[ReportBucket | None, EstateStatus]:
     if name := session.reports_bucket:
         reports = ReportBucket(session.clients, name)
-        return reports, load_status(reports, None, now)
+        status = load_status(reports, None, now)
+        status.warnings.append(_NO_DEPLOYMENT_READ)
+        return reports, status
     _ = session.clients.account_id  # A wrong profile or role must raise here, and not be reported twice.
     try:
         deployment = session.deployment.find()
