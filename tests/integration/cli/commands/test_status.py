@@ -67,7 +67,7 @@ def test_output_fits_the_terminal_and_keeps_ids_whole(
     ids = list_rows("--all", column="id")
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("COLUMNS", str(columns))
-    text = re.sub(r"\x1b\[[0-9;]*m", "", invoke_cli_without_capsys(*command.split()).out)
+    text = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", invoke_cli_without_capsys(*command.split()).out)
     assert max(map(len, text.splitlines())) <= columns
     assert [finding_id in text for finding_id in ids] == [True, True]
     headings = 2 if "--verbose" in command else 1  # What was not compared has its own.

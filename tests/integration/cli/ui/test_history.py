@@ -175,6 +175,7 @@ def test_period_has_each_edit_that_was_live_in_it(empty: MemoryDeployment) -> No
     assert "3 edits found, and 1 older edit below" in page.text
     assert list_stacks(page) == ["Across", "Within", "Into"]
     assert [text.split()[0] for text in page.list_texts(".row .place .detail")] == ["Live"]
+    assert page.list_texts(".when .note") == ["found 2026-12-31"] * 2
     file = page.follow("Download CSV").html
     assert [line["stack"] for line in parse_csv(file)] == ["Across", "Within", "Into"]
     assert all("by ann" in line["author"] and line["state"] == "ended" for line in parse_csv(file))
