@@ -32,7 +32,7 @@ EVENTS: dict[str, dict[str, Any]] = {
 }
 BOB = "Made by bob"
 ANN = "Revert requested by ann (verified) reverted"
-EVE = "Made by eve An earlier value was set by bob"
+EVE = "Made by eve Another value was set by bob"
 SAM = "Ended by sam ended"
 
 
@@ -57,6 +57,11 @@ def summarize(page: str) -> list[tuple[str, int]]:
     {
         "changed": ("opened changed", [(f"{EVE} open", 2)]),
         "changed twice": ("opened changed changed", [(f"{EVE} open", 3)]),
+        "changed and undone": ("opened changed undone", [(f"{BOB} Another value was set by eve {SAM}", 3)]),
+        "accepted value returns": (
+            "opened accepted changed accepted",
+            [("Another value was set by bob Another value was set by eve Accepted by ada accepted", 4)],
+        ),
         "late author": ("opened attributed", [("Made by kim open", 2)]),
         "accepted": ("opened accepted", [(f"{BOB} Accepted by ada accepted", 2)]),
         "acceptance expired": ("opened accepted opened", [(f"{BOB} open", 3)]),
@@ -131,6 +136,33 @@ def test_findings_of_one_request_share_a_row_with_the_worst_title(request_id: st
     assert len(rows) == row_count
     assert rows[0].startswith("CRITICAL it is public")
     assert "only" not in rows[0]
+
+
+def test_whoever_narrowed_an_exposure_is_not_said_to_have_made_it() -> None:
+    bucket = MemoryBucket()
+    add_event(bucket, days=4, actor="ann")
+    add_event(bucket, "changed", 3, severity="critical", title="it is public", actor="mal")
+    add_event(bucket, "changed", 2, severity="high", actor="sam")
+    add_event(bucket, "ended", 1)
+    assert summarize(render_history(bucket))[0][0].startswith("Made by mal Another value was set by ann")
+
+
+@pytest.mark.parametrize(
+    ("severity", "author"), [("medium", "Made by ann"), ("high", "Another value was set by ann")]
+)
+def test_ignored_value_does_not_get_the_author_of_the_value_before_it(severity: str, author: str) -> None:
+    bucket = MemoryBucket()
+    add_event(bucket, days=2, actor="ann")
+    add_event(bucket, "ignored", 1, severity=severity, actor="an unknown author")
+    assert summarize(render_history(bucket)) == [(f"{author} Ignored by a rule ignored", 2)]
+
+
+def test_findings_that_different_plans_reverted_have_a_row_each() -> None:
+    bucket = MemoryBucket()
+    for path in "AB":
+        add_event(bucket, days=2, finding_id=path, path=path)
+        add_event(bucket, "reverted", 1, finding_id=path, path=path, plan_id=path)
+    assert len(list_rows(render_history(bucket))) == 2
 
 
 def test_ended_edit_has_its_highest_severity() -> None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from driftwarden.cli.lookup.authors import AUTHOR_PREFIX, has_author
 from driftwarden.core.errors import PublishError
@@ -18,6 +19,10 @@ from driftwarden.pages.stacks import StackView
 from driftwarden.status.document import StackRow
 from driftwarden.status.edits import StackEdit
 from driftwarden.storage.s3 import ReportBucket
+from driftwarden.wording.description import ResourceName
+
+_UNKNOWN: Final = "unknown"
+"""`by:unknown` finds the edits that lack an author."""
 
 
 class RowFilter(NamedTuple):
@@ -33,14 +38,19 @@ class RowFilter(NamedTuple):
 
     @property
     def authors(self) -> set[str]:
-        """The casefolded names in words such as `by:ann`."""
-        words = self.text.casefold().split()
-        return {word.removeprefix(AUTHOR_PREFIX) for word in words if word.startswith(AUTHOR_PREFIX)}
+        """The casefolded names in words such as `by:ann`. The ARN of a caller stands for its last part."""
+        names = {word.removeprefix(AUTHOR_PREFIX) for word in self._split() if word.startswith(AUTHOR_PREFIX)}
+        return {re.sub(r"^arn:.*/", "", name) for name in names}
 
     @property
     def words(self) -> list[str]:
         """The other casefolded words."""
-        return [word for word in self.text.casefold().split() if not word.startswith(AUTHOR_PREFIX)]
+        return [word for word in self._split() if not word.startswith(AUTHOR_PREFIX)]
+
+    def _split(self) -> list[str]:
+        """Quotes and a space after `by:` are dropped. With them, a search would wrongly find nothing."""
+        text = re.sub(r"[\"“”]", " ", self.text.casefold())
+        return [word.strip("'`") for word in re.sub(rf"\b{AUTHOR_PREFIX}\s+", AUTHOR_PREFIX, text).split()]
 
     def allows(self, level: str | None, category: str, authors: Iterable[str]) -> bool:
         """Return whether a row has the level, the category, and any of `self.authors`."""
@@ -48,17 +58,18 @@ class RowFilter(NamedTuple):
             return False
         return not self.authors or has_author(self.authors, authors)
 
-    def has_words(self, texts: Iterable[str]) -> bool:
-        """Return whether each of `words` is somewhere in the texts."""
-        if not self.words:
+    def has_words(self, texts: Iterable[str], physical_id: str = "") -> bool:
+        """Return whether each of `words` is somewhere in the texts, or is an ARN with the resource's name."""
+        if not (words := self.words):
             return True
         content = " ".join(texts).casefold()
-        return all(word in content for word in self.words)
+        name = ResourceName("", physical_id=physical_id).physical_name.casefold()
+        return all(word in content or _is_arn_of(word, name) for word in words)
 
     def matches_edit(self, edit: StackEdit, category: str) -> bool:
         """Return whether a live edit matches."""
         is_allowed = self.allows(edit.level, category, _iter_edit_authors(edit))
-        return is_allowed and self.has_words(_iter_edit_texts(edit))
+        return is_allowed and self.has_words(_iter_edit_texts(edit), edit.findings[0].physical_id)
 
     def matches_stack(self, stack: StackView) -> bool:
         row = stack.row
@@ -99,24 +110,35 @@ class HistorySearch:
 
     def find(self, rows: Iterable[HistoryRow]) -> HistoryMatches:
         """Return the rows that match, in their order."""
-        allowed = [row for row in rows if self.search.allows(row.level, row.state, self._iter_authors(row))]
+        allowed = [row for row in rows if self._allows(row)]
         if not self.search.words:
             return HistoryMatches(allowed)
         unreadable = self._load_reports(allowed)
         matches = []
         undecided = 0
         for row in allowed:
-            if self.search.has_words(self._iter_texts(row)):
+            if self.search.has_words(self._iter_texts(row), self.index.get_physical_id(row.timeline)):
                 matches.append(row)
             elif not self.index.is_complete(row.timeline):
                 undecided += 1
         return HistoryMatches(matches, unreadable, undecided)
 
+    def describe_unknown_authors(self, rows: Sequence[HistoryRow]) -> str:
+        """Return a warning if a search by author cannot tell for some of the searched rows, or else ""."""
+        count = sum(row.lacks_author for row in rows)
+        if not (count and self.search.authors - {_UNKNOWN}):
+            return ""
+        return (
+            f"The author of {format_count(count, 'edit')} in this period is not known, so a match may be "
+            f"missing. To list such edits, search for {AUTHOR_PREFIX}{_UNKNOWN}."
+        )
+
     def load_names(self, matches: HistoryMatches, shown: Iterable[HistoryRow]) -> int:
         """Put the physical ids of the shown rows into `index`, and count the unreadable reports."""
         if self.search.words:  # `find` has read the reports of all rows.
             return matches.unreadable
-        return self._load_reports(shown)
+        # A row with only the gate's events names no report, and lacks only its name.
+        return self._load_reports(row for row in shown if any(e.report_key for e in row.timeline.events))
 
     def render_csv(self, log: RecentEvents, matches: HistoryMatches) -> bytes:
         """Return the matches as a CSV file.
@@ -136,8 +158,16 @@ class HistorySearch:
     def _load_reports(self, rows: Iterable[HistoryRow]) -> int:
         return self.index.load(self.bucket, (row.timeline for row in rows))
 
+    def _allows(self, row: HistoryRow) -> bool:
+        # An exposure that was narrowed since must still be found as critical.
+        had_level = any(event.severity == self.search.level for event in row.timeline.values)
+        level = self.search.level if had_level and row.level else row.level
+        return self.search.allows(level, row.state, self._iter_authors(row))
+
     def _iter_authors(self, row: HistoryRow) -> Iterator[str]:
         yield from row.authors
+        if row.lacks_author:
+            yield _UNKNOWN
         if edit := row.find_live_edit(self.stacks):
             yield from _iter_edit_authors(edit)
 
@@ -151,6 +181,13 @@ class HistorySearch:
         yield from self.index.iter_texts(row.timeline)
         if edit := row.find_live_edit(self.stacks):
             yield from _iter_edit_texts(edit)
+
+
+def _is_arn_of(word: str, name: str) -> bool:
+    """Return whether a word is an ARN that has a resource's name as one or more of its whole parts."""
+    if not (name and word.startswith("arn:")):
+        return False
+    return re.search(rf"[:/]{re.escape(name)}([:/]|$)", word) is not None
 
 
 def _iter_edit_authors(edit: StackEdit) -> Iterator[str]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.timestamps import format_timestamp
+from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
@@ -89,6 +89,8 @@ class LogReader:
     def load_events(self, period: Period) -> RecentEvents:
         """Return the events of the period's days, and the pending events of any day."""
         log = RecentEvents(first_day=period.first_day)
+        if self.earlier:  # Keep them all, so that a wider search after this one need not read them again.
+            log.bodies |= self.earlier.bodies
         map_concurrently(lambda stack: self._add_pending(log, stack), self.unlogged)
         # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
         self._read(log, self._list(period.first_day, period.last_day))
@@ -100,12 +102,15 @@ class LogReader:
         An earlier event names an edit's author, and a later event says how the edit ended.
         """
         log = self.load_events(Period(period.since, ""))
+        events = [event for own in log.events.values() for event in own]
+        found_on = {event.finding_id: event.first_seen for event in events if event.first_seen}
         starts: dict[StackId, str] = {}
-        for events in log.events.values():
-            for event in events:
-                day = (event.first_seen or event.occurred_at).date().isoformat()
-                if day < starts.get(event.stack_id, log.first_day):
-                    starts[event.stack_id] = day
+        for event in events:
+            # The gate does not log when an edit was found, so that can be any earlier day.
+            found_at = event.first_seen or found_on.get(event.finding_id, EPOCH)
+            day = found_at.date().isoformat()
+            if day < starts.get(event.stack_id, log.first_day):
+                starts[event.stack_id] = day
         if starts:
             older = self._list(min(starts.values()), log.first_day)
             self._read(log, (o for o in older if starts.get(o.stack, _NO_LAST_DAY) <= o.day < log.first_day))
@@ -117,8 +122,7 @@ class LogReader:
             yield from (item for item in objects if self.includes(item.stack))
 
     def _read(self, log: RecentEvents, objects: Iterable[LogObject]) -> None:
-        cached = self.earlier.bodies if self.earlier else {}
-        read_objects(self.bucket, list(objects), log, cached, self.earlier)
+        read_objects(self.bucket, list(objects), log, log.bodies, self.earlier)
 
     def _add_pending(self, log: RecentEvents, stack: StackId) -> None:
         try:

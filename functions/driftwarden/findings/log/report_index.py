@@ -13,10 +13,11 @@ from typing import NamedTuple
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
+from driftwarden.core.finding_status import ChangeActor
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
-from driftwarden.findings.log.event import EventType
+from driftwarden.findings.log.event import FindingEvent
 from driftwarden.findings.log.timelines import EditTimeline
 from driftwarden.reports.document import ScanReport
 from driftwarden.storage.keys import build_json_key
@@ -35,6 +36,7 @@ class _Source(NamedTuple):
 class _Reported(NamedTuple):
     physical_id: str
     values: str
+    write: ChangeActor | None
 
 
 class ReportIndex:
@@ -65,7 +67,14 @@ class ReportIndex:
     def iter_texts(self, timeline: EditTimeline) -> Iterator[str]:
         """Yield an edit's physical ids, and the JSON of each expected and live value that the edit had."""
         for item in self._find(timeline):
-            yield from item
+            yield from (item.physical_id, item.values)
+
+    def get_write(self, event: FindingEvent) -> ChangeActor | None:
+        """Return the write whose author an event names, with its time and operation, if a report has it."""
+        item = self._reported.get(_locate(event))
+        if item and item.write and item.write.summary == event.actor and not event.is_end:
+            return item.write
+        return None
 
     def _find(self, timeline: EditTimeline) -> Iterator[_Reported]:
         return filter(None, map(self._reported.get, reversed(_list_sources(timeline))))
@@ -82,7 +91,9 @@ class ReportIndex:
             # A scanner can log any key, so the report must be one of the event's own stack.
             if (source := _Source(report.stack_id, sources[0].key, finding.id)) in wanted:
                 physical_id = report.get_identifiers(finding).get("physicalId", "")
-                self._reported[source] = _Reported(physical_id, format_json([*get_sides(finding).values()]))
+                values = format_json([*get_sides(finding).values()]).replace("\\\\", "\\")
+                write = finding.status.who if finding.status else None
+                self._reported[source] = _Reported(physical_id, values, write)
 
 
 def _list_sources(timeline: EditTimeline) -> list[_Source]:
@@ -91,9 +102,10 @@ def _list_sources(timeline: EditTimeline) -> list[_Source]:
     if not first.resource_type:
         return []
     events = [event for event in timeline.events if event.report_key]
-    # An author or an end has the value of an earlier event, so its report is needed only if that is gone.
-    with_value = [event for event in events if event.event not in (EventType.ATTRIBUTED, EventType.ENDED)]
-    return [
-        _Source(event.stack_id, build_json_key(event.report_key), event.finding_id)
-        for event in with_value or events or [first]
-    ]
+    # An end has the value of an earlier event, so its report is needed only if that event has expired.
+    with_value = [event for event in events if not event.is_end]
+    return list(map(_locate, with_value or events or [first]))
+
+
+def _locate(event: FindingEvent) -> _Source:
+    return _Source(event.stack_id, build_json_key(event.report_key), event.finding_id)

@@ -46,18 +46,23 @@ class EditTimeline:
     """The events of an edit, oldest first.
 
     Attributes:
-        made: The event with the author of the last value, if the log has it.
-        made_earlier: The events with the authors of its earlier values, oldest first.
+        values: For each of its values, oldest first, the event with the value's severity and any author.
         closed: The event that says who accepted, ignored, reverted or ended the edit.
         written: The last write of a revert since the edit got that value.
     """
 
     events: list[FindingEvent] = field(default_factory=list)
     state: EditState = EditState.OPEN
-    made: FindingEvent | None = None
-    made_earlier: list[FindingEvent] = field(default_factory=list)
+    values: list[FindingEvent] = field(default_factory=list)
     closed: FindingEvent | None = None
     written: FindingEvent | None = None
+
+    @property
+    def made(self) -> FindingEvent | None:
+        """The last of `values` for a live edit. For an edit that is over, the first of its worst values."""
+        if self.state.is_over:
+            return min(self.values, key=rank_event, default=None)
+        return next(reversed(self.values), None)
 
     @property
     def found_at(self) -> datetime:
@@ -69,17 +74,17 @@ class EditTimeline:
         """Append the next event of one finding, and update the state."""
         self.events.append(event)
         if event.event in (EventType.OPENED, EventType.CHANGED):
-            if self.made:
-                self.made_earlier.append(self.made)
-            self.made = event
+            self.values.append(event)
             self.written = None
             self._set_state(EditState.OPEN, None)
         elif event.event in _LIVE_STATES:
+            if self._hides_new_value(event):  # Its actor hid the value. Nobody looks up who set the value.
+                self.values.append(event.model_copy(update={"actor": "", "reason": ""}))
             self._set_state(_LIVE_STATES[event.event], event)
         elif event.is_end:
             self._end(event)
         elif event.event is EventType.ATTRIBUTED:
-            self.made = event
+            self.values[-1:] = [event]
         elif event.event is EventType.REVERTED:
             self.written = event
             if not event.reason:  # Otherwise, no scan has confirmed the write yet.
@@ -93,6 +98,16 @@ class EditTimeline:
         is_later_request = event.event is EventType.REQUESTED and event.occurred_at > self.closed.occurred_at
         return is_later_request or event.event in _LIVE_STATES
 
+    def _hides_new_value(self, event: FindingEvent) -> bool:
+        """The log has no values. But an acceptance or a rule is logged again if it hides another value."""
+        if not self.values or (self.values[-1].severity, self.values[-1].title) != (
+            event.severity,
+            event.title,
+        ):
+            return True
+        response = (event.event, event.actor, event.reason)
+        return any((other.event, other.actor, other.reason) == response for other in self.events[:-1])
+
     def _end(self, event: FindingEvent) -> None:
         if event.is_end_by_revert:
             self._set_state(EditState.REVERTED, self.written or event)
@@ -102,6 +117,11 @@ class EditTimeline:
     def _set_state(self, state: EditState, closed: FindingEvent | None) -> None:
         self.state = state
         self.closed = closed
+
+
+def rank_event(event: FindingEvent) -> int:
+    """Return a sort key for the event's severity. 0 is the most severe."""
+    return (event.severity or SeverityLevel.LOW).rank
 
 
 def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
@@ -147,7 +167,9 @@ def _split_at_ends(events: Sequence[FindingEvent]) -> list[EditTimeline]:
 def _build_edit_key(timeline: EditTimeline) -> EditKey:
     first = timeline.events[0]
     actors = [
-        (event.author or event.actor, event.reason) for event in (timeline.made, timeline.closed) if event
+        (event.author or event.actor, event.reason, event.plan_id)
+        for event in (timeline.made, timeline.closed)
+        if event
     ]
     context = (first.stack_id, first.logical_id, first.occurred_at, first.first_seen, timeline.state, *actors)
     request_id = timeline.made.request_id if timeline.made else ""

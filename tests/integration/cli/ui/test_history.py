@@ -80,6 +80,41 @@ def test_edit_that_ended_long_ago_is_found_by_name_value_and_author() -> None:
         assert "Found 0 edits" in invoke_cli_without_capsys("history", "--search", text).out
 
 
+@pytest.mark.usefixtures("exposed")
+def test_name_is_found_as_people_paste_it() -> None:
+    page = search("receipts")
+    arn = "arn:aws:sqs:us-east-1:123456789012"
+    for text in (f"{arn}:receipts", '"receipts"', "by: mal", f"by:arn:aws:sts::1:assumed-role/{ADMIN}/mal"):
+        assert list_stacks(page.press("Filter", text=text)) == ["Vault"], text
+    assert list_stacks(page.press("Filter", text=f"{arn}:receipts-logs")) == []
+
+
+def test_value_with_a_backslash_is_found(shop: MemoryDeployment) -> None:
+    edit(shop, "Shop", "ann", tags={"owner": r"CORP\eve"})
+    edit(shop, "Shop", "ann", tags={})
+    assert list_stacks(search(r"corp\eve")) == ["Shop"]
+
+
+def test_exposure_that_was_narrowed_is_still_found_as_critical(shop: MemoryDeployment) -> None:
+    edit(shop, "Shop", "mal", Policy=PUBLIC)
+    edit(shop, "Shop", "sam", Policy=SHARED.replace(PARTNER, "123456789012").replace("root", "role/app"))
+    assert search(level="critical").read(".level") not in ("", "CRITICAL")
+    assert list_stacks(search(level="low")) == []
+
+
+def test_old_edit_with_only_a_request_in_the_period_has_its_author(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    clock.advance(timedelta(days=45))
+    shop.scan()
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    recent = Browser().open("/history")
+    assert "could not be read" not in recent.text
+    assert "Made by job (role ops)" in recent.follow("Search for its author").text
+    (line,) = parse_csv(recent.follow("Download CSV").html)
+    assert (line["foundAt"][:10], line["author"]) == ("2026-12-31", "by job (role ops) (reported)")
+
+
 def test_only_the_json_and_not_the_log_gets_the_name(exposed: MemoryDeployment) -> None:
     document = invoke_cli_without_capsys("history", "Vault", "--json").reports
     assert [event["physicalId"] for event in document["events"]] == [build_queue("receipts")[1]] * 2
@@ -93,11 +128,13 @@ def test_each_value_of_an_edit_is_found_with_its_author(shop: MemoryDeployment) 
     for session, timeout in (("ann", 4321), ("bob", 8765), ("sam", 30)):
         edit(shop, "Shop", session, VisibilityTimeout=timeout)
     for value in ("4321", "8765"):
-        assert "An earlier value was set by ann (role Admin)" in search(value).read("summary")
+        assert "Made by ann (role Admin) Another value was set by bob (role Admin)" in search(value).read(
+            "summary"
+        )
     (line,) = parse_csv(search("4321").follow("Download CSV").html)
-    assert (line["author"], line["earlierAuthors"]) == (
-        f"by bob (role {ADMIN}) (reported)",
+    assert (line["author"], line["otherAuthors"]) == (
         f"by ann (role {ADMIN}) (reported)",
+        f"by bob (role {ADMIN}) (reported)",
     )
 
 
@@ -130,6 +167,7 @@ def test_report_that_cannot_be_read_is_counted(exposed: MemoryDeployment, fault:
 
 def test_refresh_forgets_a_deleted_report(exposed: MemoryDeployment) -> None:
     page = search("by:mal")
+    page.press("Filter", since="2027-03-01")
     exposed.account.reads.clear()
     assert "receipts" in page.press("Filter", text="receipts").read("summary")
     assert [key for key in exposed.account.reads if key.startswith(("reports/", "events/"))] == []
@@ -172,17 +210,18 @@ def test_period_has_each_edit_that_was_live_in_it(empty: MemoryDeployment) -> No
 
     page = search("by:ann", since="2027-01-10", until="2027-01-20")
     assert "Searched from 2027-01-10 to 2027-01-20." in page.text
+    found = ("2026-12-31", "2027-01-15", "2026-12-31")
     assert "3 edits found, and 1 older edit below" in page.text
     assert list_stacks(page) == ["Across", "Within", "Into"]
     assert [text.split()[0] for text in page.list_texts(".row .place .detail")] == ["Live"]
-    assert page.list_texts(".when .note") == ["found 2026-12-31"] * 2
+    assert page.list_texts(".when time:first-of-type") == [f"found {day}" for day in found]
     file = page.follow("Download CSV").html
     assert [line["stack"] for line in parse_csv(file)] == ["Across", "Within", "Into"]
     assert all("by ann" in line["author"] and line["state"] == "ended" for line in parse_csv(file))
     arguments = ("--search", "by:ann", "--since", "2027-01-10", "--until", "2027-01-20", "--format", "csv")
     result = invoke_cli_without_capsys("history", *arguments)
     assert parse_csv(result.out) == parse_csv(file)
-    assert "has no event since 2027-01-10, is only in `status`" in result.err
+    assert "has had no event since the start, is only in `status`" in result.err
 
     assert "the retained log starts only on 2026-12-31" in search(until="2026-06-30").text
     assert "is later than the last day" in search(since="2027-02-01", until="2027-01-01").text
@@ -194,7 +233,7 @@ def test_csv_has_the_matches_of_all_pages_and_who_decided(
 ) -> None:
     monkeypatch.setattr("driftwarden.cli.ui.lists._PAGE_SIZE", 1)
     browser = Browser()
-    browser.open_edit(finding).press("Request revert", reason="undo").press("Reject", reason="not now")
+    browser.open_edit(finding).press("Request revert", reason="undo").press("Reject", reason="not | now")
     shop.finish_run("rejected")
     assert "Revert rejected by user ann" in browser.open("/history").read("summary")
     browser.open_edit(finding).press("Request revert", reason="now").press("Approve and revert", reason="ok")
@@ -205,13 +244,42 @@ def test_csv_has_the_matches_of_all_pages_and_who_decided(
     blog, reverted = parse_csv(Browser().open("/history").follow("Download CSV").html)
     assert (blog["stack"], blog["state"], blog["endedAt"]) == ("'=Blog", "open", "")
     assert (reverted["physicalId"], reverted["findingIds"]) == (build_queue("Shop")[1], finding)
-    steps = [text.partition(" ")[2] for text in reverted["responses"].split(" | ")]
-    assert [step.partition(" by ")[0].partition(",")[0] for step in steps[:5]] == [
-        *("revert requested", "revert rejected", "revert requested", "revert approved", "reverted")
+    steps = [text.partition(" ")[2].partition(",")[0] for text in reverted["timeline"].split(" | ")]
+    assert steps[:6] == [
+        *("found by a scan", "revert requested", "revert rejected"),
+        *("revert requested", "revert approved", "reverted"),
     ]
-    assert steps[3].startswith(f'revert approved by {shop.caller} (reported), "ok"')
+    assert f'revert rejected, by {shop.caller} (reported), "not / now"' in reverted["timeline"]
+    assert (reverted["approver"], blog["approver"]) == (f"by {shop.caller} (reported)", "")
+    assert reverted["madeAt"] < reverted["foundAt"] < reverted["approvedAt"] <= reverted["endedAt"]
+    assert (reverted["operation"], blog["operation"]) == ("SetQueueAttributes", "")
     (line,) = parse_csv(invoke_cli_without_capsys("status", "--format", "csv", "=Blog").out)[:1]
     assert line["physicalId"] == build_queue("=Blog")[1]
+
+
+def test_timeline_of_an_ended_edit_has_the_time_of_each_write(shop: MemoryDeployment) -> None:
+    for timeout in (60, 90):
+        shop.edit_queue("Shop", ADMIN, "ann", VisibilityTimeout=timeout)
+        clock.advance(timedelta(hours=1))
+        shop.scan()
+    edit(shop, "Shop", "ann", VisibilityTimeout=30)
+    writes = [text for text in search("by:ann").list_texts(".timeline .detail") if "CloudTrail" in text]
+    assert writes == [
+        f"CloudTrail has the write at 2026-12-31 {hour}:00 UTC, with SetQueueAttributes"
+        for hour in ("09", "10")
+    ]
+
+
+def test_search_by_author_counts_the_edits_without_an_author(shop: MemoryDeployment, finding: str) -> None:
+    warning = "The author of 1 edit in this period is not known"
+    assert "is not known" not in search("by:ops").text
+    shop.watch("Blog")
+    shop.drift("Blog", VisibilityTimeout=90)
+    assert warning in search("by:ops").text
+    assert warning in invoke_cli_without_capsys("history", "--search", "by:ops").err
+    for text, stacks in (("by:unknown", ["Blog"]), ("queue", ["Blog", "Shop"])):
+        assert list_stacks(search(text)) == stacks
+        assert warning not in search(text).text
 
 
 def test_search_has_the_events_that_a_scan_could_not_log_yet(shop: MemoryDeployment) -> None:

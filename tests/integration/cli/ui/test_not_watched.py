@@ -121,6 +121,7 @@ def test_rule_has_its_owner_its_last_day_and_its_matches(shop: MemoryDeployment)
     clock.advance(timedelta(days=11))
     shop.scan()
     assert open_page().read(".rule .when") == "Expired after 2027-01-10"
+    assert open_page().read(".rule").startswith("No longer applies")
 
 
 def test_rule_may_still_match_in_a_stack_that_was_scanned_without_it(shop: MemoryDeployment) -> None:

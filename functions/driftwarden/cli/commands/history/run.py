@@ -124,15 +124,15 @@ def _print_edits(
     """Print the edits that match, with the physical ids that their reports have."""
     stacks = {row.stack_id: StackView(row) for row in log.stacks}
     finder = HistorySearch(bucket, ReportIndex(), stacks, RowFilter(options.search))
+    rows = [HistoryRow(timeline) for timeline in build_timelines(log.events) if period.overlaps(timeline)]
     with out.show_progress("Reading the reports"):
-        matches = finder.find(
-            HistoryRow(item) for item in build_timelines(log.events) if period.overlaps(item)
-        )
+        matches = finder.find(rows)
         unreadable = finder.load_names(matches, matches.rows)
+    if warning := finder.describe_unknown_authors(rows):
+        out.warn(warning)
     searched = period.describe(bucket)
     summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
-    if period.since:
-        summary += f" An edit that is still live, but has no event since {period.since}, is only in `status`."
+    summary += " An edit that is still live, but has had no event since the start, is only in `status`."
     if options.selected_format == "csv":
         out.write_document([finder.render_csv(log.loaded, matches)], options.output_file)
         out.print_note(summary)
