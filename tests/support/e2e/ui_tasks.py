@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 import json
 import re
 from typing import Final
@@ -71,6 +72,7 @@ def respond_in_browser(gate: GateDriver, member: Emulator, browser: Browser) -> 
         _ignore(page)
         _read_history(page)
         _follow_author(page)
+        _export_history(page)
 
 
 def _edit_shop(gate: GateDriver, member: Emulator) -> str:
@@ -270,3 +272,15 @@ def _follow_author(page: Page) -> None:
     expect(page.locator(".entry[data-category=reverted]")).to_have_count(3)
     expect(page.locator(".entry[data-category=accepted]")).to_contain_text("DisplayName")
     expect(page.get_by_role("main")).not_to_contain_text("DelaySeconds")
+
+
+def _export_history(page: Page) -> None:
+    """The bucket's name is only in the reports, and the file must arrive despite the CSP."""
+    page.get_by_role("searchbox").fill("shop-invoices")
+    page.get_by_role("button", name="Filter").click()
+    expect(page.get_by_role("main")).to_contain_text("1 edit found")
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Download CSV").click()
+    expect(page.locator("#busy")).to_contain_text("The download starts")
+    (line,) = csv.DictReader(download.value.path().read_text(encoding="utf-8-sig").splitlines())
+    assert (line["physicalId"], line["state"]) == ("shop-invoices", "reverted")
