@@ -276,7 +276,7 @@ def _follow_author(page: Page) -> None:
 
 def _export_history(page: Page) -> None:
     """The bucket's name is only in the reports, and the file must arrive despite the CSP."""
-    page.get_by_role("searchbox").fill("shop-invoices")
+    page.get_by_role("searchbox").fill(f"shop-invoices versioning by:{BOB}")
     page.get_by_role("button", name="Filter").click()
     expect(page.get_by_role("main")).to_contain_text("1 edit found")
     with page.expect_download() as download:
