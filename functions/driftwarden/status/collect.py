@@ -37,7 +37,7 @@ _TOO_LARGE: Final = (
     "Its account has too many findings for the fleet to read in time, so this stack's alerts wait. "
     "List them with `driftwarden status`, and fix them or exclude stacks."
 )
-_ROW_FORMAT: Final = "6"
+_ROW_FORMAT: Final = "7"
 """Raise it when rows get a field, so that those that an earlier release cached are built again."""
 
 

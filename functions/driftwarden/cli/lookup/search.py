@@ -148,7 +148,7 @@ class HistorySearch:
         """
         refusal = "The CSV file was not written, because it could lack an edit."
         if log.omitted:
-            raise PublishError(f"{refusal} {log.omitted[0]} `history --json` lists the readable events.")
+            raise PublishError(f"{refusal} {log.omitted[0]}")
         if matches.undecided:
             advice = "Try again, or export the period without search words."
             raise PublishError(f"{refusal} {matches.describe_undecided()} {advice}")

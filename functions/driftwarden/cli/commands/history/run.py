@@ -132,7 +132,7 @@ def _print_edits(
         out.warn(warning)
     searched = period.describe(bucket)
     summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
-    summary += " An edit that is still live, but has had no event since the start, is only in `status`."
+    summary += " A live edit that has had no event since the period began is only in `status`."
     if options.selected_format == "csv":
         out.write_document([finder.render_csv(log.loaded, matches)], options.output_file)
         out.print_note(summary)
