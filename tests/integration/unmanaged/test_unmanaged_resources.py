@@ -93,7 +93,7 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
     assert [finding.revisions.number for finding in fleet.history.findings] == [1, 1]
     status = run_status()
     assert "Queue-jobs" in status
-    assert status.endswith("\n2 open findings in resources that belong to no stack.\n")
+    assert "\n2 open findings in resources that belong to no stack.\nThe deployment was not read" in status
     assert "2 open findings in resources that belong to no stack." in run_status("no_stack")
     assert "Queue-jobs" in invoke_cli_without_capsys("explain", "jobs").out
     assert "2 open findings in resources that" in run_status("--format", "html")
