@@ -13,6 +13,8 @@ FOREIGN_ACCOUNT_RULE: Final = "A-ACCOUNT"
 """The rule that does not apply to `trusted_accounts`."""
 _ACCESS_RULES: Final = ("A-", "P-", "G-ACCESS", "G-EXPOSE", "G-PUBLIC", "U-TRUST", "U-USER")
 """How the ids of the rules about permissions and public access start."""
+_RESTRICTING_RULES: Final = ("A-DENYALL", "A-LIMIT", "A-LOCKOUT")
+"""Those of the rules that are about lost access."""
 
 
 class SeverityLevel(StrEnum):
@@ -127,7 +129,7 @@ class Severity:
     def is_exposure(self) -> bool:
         """Whether someone may have gained access, such as through a public bucket or an added policy."""
         is_serious = self.highest_level.is_at_least(SeverityLevel.HIGH)
-        return is_serious and self.rule.startswith(_ACCESS_RULES)
+        return is_serious and self.rule.startswith(_ACCESS_RULES) and self.rule not in _RESTRICTING_RULES
 
     @property
     def is_guess(self) -> bool:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import PublishError
+from driftwarden.core.severity import Severity, SeverityLevel
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import build_client_error
@@ -314,3 +315,60 @@ def test_reverted_exposure_leaves_its_use_to_be_checked(
     explanation = " ".join(invoke_cli_without_capsys("explain", finding_id).out.split())
     assert (advice in explanation, "No action is needed" in explanation) == (is_exposure, not is_exposure)
     assert (advice in Browser().open_edit(finding_id).text) == is_exposure
+
+
+def test_advice_follows_the_worst_value_and_waits_for_the_end(shop: MemoryDeployment) -> None:
+    def is_advised(finding_id: str) -> bool:
+        return "what the access was used for" in Browser().open_edit(finding_id).text
+
+    finding_id = shop.drift(Policy=PUBLIC)
+    edit(shop, "Shop", "sam", Policy=PUBLIC.replace("Allow", "Deny"))  # Containment is no exposure.
+    del shop.account.resources[build_queue("Shop")[1]]["Policy"]
+    shop.scan()
+    assert is_advised(finding_id)
+
+    edit(shop, "Shop", "mal", Policy=PUBLIC)
+    accepted = invoke_cli_without_capsys("accept", finding_id, "--reason", "public on purpose", "--yes")
+    assert accepted.status == 0, accepted.output
+    assert not is_advised(finding_id)
+
+
+@pytest.mark.parametrize(
+    ("rule", "level"), [("A-LOCKOUT", SeverityLevel.HIGH), ("A-SESS", SeverityLevel.LOW)]
+)
+def test_lost_access_or_a_harmless_change_is_no_exposure(rule: str, level: SeverityLevel) -> None:
+    assert not Severity(level=level, rule=rule, reason="").is_exposure
+
+
+def test_period_reads_no_older_events_of_other_stacks(shop: MemoryDeployment, finding: str) -> None:
+    shop.watch("Blog")
+    shop.drift("Blog", VisibilityTimeout=90)
+    clock.advance(timedelta(days=45))
+    edit(shop, "Shop", "sam", VisibilityTimeout=30)
+    shop.account.reads.clear()
+    assert "Made by job" in search(since="2027-02-01").text
+    assert [key for key in shop.account.reads if key.startswith("events/") and "Blog" in key] == []
+
+
+def test_name_comes_from_the_end_if_the_start_has_expired(shop: MemoryDeployment, finding: str) -> None:
+    clock.advance(timedelta(days=1))
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    edit(shop, "Shop", "sam", VisibilityTimeout=30)
+    delete_objects(shop, "events/scan/2026-12-31")
+    assert list_stacks(search(build_queue("Shop")[1])) == ["Shop"]
+
+
+def test_failed_scan_does_not_count_as_an_unreadable_report(shop: MemoryDeployment) -> None:
+    shop.account.api.errors["GetTemplate"] = "AccessDenied"
+    shop.scan()
+    page = search("Shop")
+    assert "0 edits and 1 failed or incomplete scan found" in page.text
+    assert "Unreadable reports: 0" in page.text
+
+
+def test_write_of_another_author_is_not_shown_for_an_event(shop: MemoryDeployment, finding: str) -> None:
+    objects = shop.account.objects
+    objects |= {key: objects[key].replace(b"job (role", b"eve (role") for key in objects if "events/" in key}
+    page = search("by:eve")
+    assert list_stacks(page) == ["Shop"]
+    assert "CloudTrail has the write" not in page.text
