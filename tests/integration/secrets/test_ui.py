@@ -143,8 +143,23 @@ def test_secret_in_the_error_of_a_partial_read_is_not_shown(shop: MemoryDeployme
     error = build_client_error("InternalError", message=f"postgres://app:{PASSWORD}@db/shop")
     shop.fail = lambda _, request: error if request.get("Key", "").startswith("events/scan/") else None
     page = Browser().open("/history")
-    assert "InternalError" in page.text
-    assert PASSWORD not in page.html
+    search = page.press("Filter", text="queue")
+    for shown in (page, search, search.follow("Download CSV")):
+        assert "InternalError" in shown.text
+        assert PASSWORD not in shown.html
+
+
+def test_secret_in_the_error_of_an_unreadable_request_is_not_shown(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    error = build_client_error("InternalError", message=f"postgres://app:{PASSWORD}@db/shop")
+    shop.fail = lambda _, request: error if request.get("Key", "").startswith("events/gate/") else None
+    overview = Browser().open("/")
+    shop.fail_with(error, "DescribeExecution")
+    for page in (overview, Browser().open("/approvals")):
+        assert "InternalError" in page.text
+        assert PASSWORD not in page.html
 
 
 def test_markup_is_shown_as_text(shop: MemoryDeployment) -> None:

@@ -62,7 +62,7 @@ class Period(NamedTuple):
         start = self.since
         if oldest is None:
             start = start or "the start of the log"
-        elif self.first_day < oldest.day and oldest.day <= self.last_day:
+        elif self.first_day < oldest.day <= self.last_day:
             start = f"{oldest.day}, when the retained log starts,"
         elif self.first_day < oldest.day:
             return f"up to {self.until}, but the retained log starts only on {oldest.day}"

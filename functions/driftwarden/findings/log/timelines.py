@@ -100,10 +100,8 @@ class EditTimeline:
 
     def _hides_new_value(self, event: FindingEvent) -> bool:
         """The log has no values. But an acceptance or a rule is logged again if it hides another value."""
-        if not self.values or (self.values[-1].severity, self.values[-1].title) != (
-            event.severity,
-            event.title,
-        ):
+        last = self.made
+        if last is None or (last.severity, last.title) != (event.severity, event.title):
             return True
         response = (event.event, event.actor, event.reason)
         return any((other.event, other.actor, other.reason) == response for other in self.events[:-1])
