@@ -38,8 +38,8 @@ These files decide between an alert and the digest:
   `findings/authors/recording.py`
 - Is it held? For a deploy: `findings/tracking/revisions.py`. For CloudTrail: `findings/authors/waiting.py`.
   For the same edit in another stack: `notifications/holds.py`.
-- Alert or digest? `TimingRule._judge` in `notifications/timing.py`. `changes.py` beside it defines the flags
-  that it reads, and `policy.py` combines the result with the holds.
+- Alert or digest? `TimingClassifier._judge` in `notifications/timing.py`. `changes.py` beside it defines the
+  flags that it reads, and `policy.py` combines the result with the holds.
 - Has this tool alerted before, and when is it forgotten? `notifications/known_authors.py`, and
   `_resets_authors` in `changes.py`
 - Does the pager get it too? `notifications/urgent.py`

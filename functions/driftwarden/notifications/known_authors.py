@@ -16,7 +16,7 @@ from typing import Final
 
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.sent import SentLog
-from driftwarden.notifications.causes import Route, Update, compute_id, format_topic
+from driftwarden.notifications.causes import Route, Update, compute_id, format_category
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 
 OWN_LEVELS: Final = (SeverityLevel.HIGH,)
@@ -49,15 +49,15 @@ class KnownAuthors:
     def has_new_author(self, update: Update, change: FindingChange) -> bool:
         """Return whether any writer of a change is new."""
         entries = self._scopes.get(_get_scope(update, change.level), {})
-        return any(_build_key(change.level, identity) not in entries for identity in change.identities)
+        return any(_build_key(change.level, identity) not in entries for identity in change.author_keys)
 
     def may_be_known(self, update: Update, change: FindingChange) -> bool:
         """Return whether a pending author can turn out to be known."""
         if not change.may_have_bystander:
             return not self.has_new_author(update, change)
         entries = self._scopes.get(_get_scope(update, change.level), {})
-        if change.identities:
-            return any(_build_key(change.level, identity) in entries for identity in change.identities)
+        if change.author_keys:
+            return any(_build_key(change.level, identity) in entries for identity in change.author_keys)
         keys = {key for key in entries if _has_level(key, [change.level])}
         if change.predates_scans:
             # The edit can have any age, so nothing links it to another that CloudTrail does not show yet.
@@ -80,7 +80,7 @@ class KnownAuthors:
         for update, change, was_alerted in steps:
             if change.resets_authors:
                 self._forget_others(update, change)
-            if not change.is_hidden and change.level is not SeverityLevel.CRITICAL:
+            if not change.is_suppressed and change.level is not SeverityLevel.CRITICAL:
                 self._remember(update, change, was_alerted=was_alerted)
 
     def to_dict(self, levels: Collection[SeverityLevel]) -> dict[str, dict[str, datetime]]:
@@ -95,8 +95,8 @@ class KnownAuthors:
     def _remember(self, update: Update, change: FindingChange, *, was_alerted: bool) -> None:
         entries = self._scopes.setdefault(_get_scope(update, change.level), {})
         pending_key = _build_pending_key(update, change)
-        keys = [_build_key(change.level, tool) for tool in change.remembered_tools]
-        if change.is_pending and not (change.identities or change.is_by_service or change.predates_scans):
+        keys = [_build_key(change.level, role) for role in change.remembered_roles]
+        if change.is_pending and not (change.author_keys or change.is_by_service or change.predates_scans):
             keys = [pending_key]
         elif entries.get(pending_key) == change.seen_at:
             del entries[pending_key]  # The author is named now, and may be no tool.
@@ -104,12 +104,12 @@ class KnownAuthors:
         for key in keys:
             # An undo makes no tool known. For example, a cleanup job removes a tag. If it later adds one,
             # that must alert.
-            if key in entries or (was_alerted and not change.is_end):
+            if key in entries or (was_alerted and not change.is_closure):
                 entries[key] = max(entries.get(key, change.seen_at), change.seen_at)
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
         """Forget all other authors at each severity, unless they have edited since the change."""
-        own = tuple(map(compute_id, change.remembered_tools))
+        own = tuple(map(compute_id, change.remembered_roles))
         for scope in {_get_scope(update, level) for level in SeverityLevel}:
             entries = self._scopes.get(scope, {})
             self._scopes[scope] = {
@@ -142,7 +142,7 @@ def _get_scope(update: Update, level: SeverityLevel) -> str:
     if changes is None or level not in SHARED_LEVELS:
         return update.id
     # The topic of a tag has no resource type, because one job tags resources of every type.
-    return compute_id(update.owner, format_topic(changes.resource_type, changes.path), changes.path)
+    return compute_id(update.owner, format_category(changes.resource_type, changes.path), changes.path)
 
 
 def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingChanges, FindingChange]]:

@@ -61,7 +61,7 @@ class _FactUpdates:
         """Record what was sent, except a later revision of a finding whose earlier value is still due."""
         blocked = set()
         for update in self.unsent:
-            # A waiting update must not block its own earlier part (see `TimingRule.split_decided`).
+            # A waiting update must not block its own earlier part (see `TimingClassifier.split_decided`).
             if update.change == "transient" and update.hold is not Hold.AUTHOR:
                 blocked.add((update.route, update.id))
         allowed = [

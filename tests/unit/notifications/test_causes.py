@@ -28,10 +28,14 @@ FIELDS: Final[dict[str, tuple[TrackedFinding, str, object]]] = {
     "high": (OPEN, "is_critical", False),
     "end of a critical finding": (RESOLVED, "is_critical", False),
     "kind of a failed scan": (FAILED, "kind", "failed"),
-    "topic of a failed scan": (FAILED, "topic", SCAN_FAILURE_ID),
-    "topic of a tag": (TAG, "topic", "Tags.Team"),
-    "topic of a nested property": (replace(OPEN, path="Policy.Version"), "topic", "AWS::SQS::Queue Policy"),
-    "topic of a deleted resource": (replace(OPEN, path=""), "topic", "AWS::SQS::Queue deleted"),
+    "category of a failed scan": (FAILED, "category", SCAN_FAILURE_ID),
+    "category of a tag": (TAG, "category", "Tags.Team"),
+    "category of a nested property": (
+        replace(OPEN, path="Policy.Version"),
+        "category",
+        "AWS::SQS::Queue Policy",
+    ),
+    "category of a deleted resource": (replace(OPEN, path=""), "category", "AWS::SQS::Queue deleted"),
 }
 
 

@@ -48,7 +48,9 @@ def format_messages(updates: list[Update]) -> list[str]:
 
 def make_unrelated(stack: StackId, count: int) -> list[Update]:
     return [
-        make_update(cause=DRIFT._replace(topic=f"{stack} {number}"), stack=replace(stack, name=str(number)))
+        make_update(
+            cause=DRIFT._replace(category=f"{stack} {number}"), stack=replace(stack, name=str(number))
+        )
         for number in range(count)
     ]
 

@@ -52,8 +52,8 @@ UNKNOWN = replace(OPEN, state=FindingState.UNKNOWN)
 RESOLVED = replace(OPEN, state=FindingState.RESOLVED)
 ACCEPTED = replace(OPEN, state=FindingState.ACCEPTED)
 NEW = make_update()
-ENDED = make_update("ended", DRIFT._replace(kind="ended", is_over=True))
-ACCEPTANCE = make_update("ended", DRIFT._replace(kind="accepted", end=FindingState.ACCEPTED))
+ENDED = make_update("ended", DRIFT._replace(kind="ended", is_all_clear=True))
+ACCEPTANCE = make_update("ended", DRIFT._replace(kind="accepted", closed_state=FindingState.ACCEPTED))
 FLEET = Cause(HIGH, "fleet", "a region is denied")
 PROBLEM = make_update(cause=FLEET, stack=None, item=make_problem())
 STACK_NOTICE = make_update("notice", Cause(HIGH, "notice", "coverageLost"), item=NOTICE)
@@ -175,7 +175,7 @@ def list_labels(alert: AlertDocument) -> list[str]:
             replace(
                 PROBLEM,
                 change="ended",
-                cause=FLEET._replace(kind="ended", is_ended_problem=True, is_over=True),
+                cause=FLEET._replace(kind="ended", is_cleared_problem=True, is_all_clear=True),
                 item=make_problem(ended_at=NOW),
             ),
             [],

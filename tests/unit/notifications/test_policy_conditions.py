@@ -41,7 +41,12 @@ TAG_EDIT: Final = FindingChanges(
     path="Tags.Team",
     items=(
         FindingChange(
-            revision=1, action="set", finding=HEADER, seen_at=NOW, identities=("Job",), tools=("Job",)
+            revision=1,
+            action="set",
+            finding=HEADER,
+            seen_at=NOW,
+            author_keys=("Job",),
+            automated_roles=("Job",),
         ),
     ),
     last_alert=make_sent(None, 0),

@@ -372,7 +372,7 @@ def test_only_the_first_alert_about_a_tool_announces_the_digest(
     sender.add(steps[-1])
     updates = list_updates(sender.histories[A], sender.situation.now)
     (message,) = decide(updates, sender.sent, sender.situation).messages
-    assert [update.new_tools for update in message.updates] == [tools]
+    assert [update.new_automated_roles for update in message.updates] == [tools]
 
 
 def test_digest_makes_no_author_known() -> None:
@@ -565,7 +565,7 @@ def read_last_change(*steps: Revision) -> FindingChange:
     ids=["unsent", "hidden by a rule", "waits for a rule"],
 )
 def test_end_is_hidden_only_with_its_value(value: Revision, *, is_hidden: bool) -> None:
-    assert read_last_change(value, DEPLOY).is_hidden is is_hidden
+    assert read_last_change(value, DEPLOY).is_suppressed is is_hidden
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,7 @@ def get_subject_tag(outline: Outline) -> str:
     kind = get_kind(outline)
     if kind == "resolved":
         return "ended"
-    states = {update.cause.end for update in outline.updates if update.cause.kind == "accepted"}
+    states = {update.cause.closed_state for update in outline.updates if update.cause.kind == "accepted"}
     if kind == "accepted" and states == {FindingState.IGNORED}:
         return FindingState.IGNORED.value
     return kind
@@ -55,7 +55,7 @@ def get_subject_tag(outline: Outline) -> str:
 
 def get_severity(outline: Outline) -> SeverityLevel | None:
     """Return the highest severity of what the alert is about, or None if all of that is over."""
-    levels = {update.cause.level for update in outline.message.updates if not update.cause.is_over}
+    levels = {update.cause.level for update in outline.message.updates if not update.cause.is_all_clear}
     return min(levels, key=lambda level: level.rank, default=None)
 
 

@@ -81,14 +81,14 @@ def _list_shown_findings(document: AlertDocument) -> set[tuple[str, bool]]:
 
 def _build_edit_key(update: Update, name: EditName) -> EditKey:
     cause = update.cause
-    context = (update.stack, name.resource.logical_id, name.author, cause.kind, cause.end)
-    return EditKey(context, name.request_id, cause.level, cause.rule)
+    context = (update.stack, name.resource.logical_id, name.author, cause.kind, cause.closed_state)
+    return EditKey(context, name.request_id, cause.level, cause.severity_rule)
 
 
 def _describe_title(update: Update, titles: Sequence[str]) -> str:
     title = summarize_edit(titles)
     if update.change == "transient":
         return describe_end(title)
-    if update.cause.end:
-        return f"{update.cause.end}: {title}"
+    if update.cause.closed_state:
+        return f"{update.cause.closed_state}: {title}"
     return title

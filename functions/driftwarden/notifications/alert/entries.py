@@ -227,7 +227,7 @@ def _describe_without_history(update: Update) -> AlertFinding:
         logical_id="",
         type="",
         path="",
-        summary=cause.topic,
+        summary=cause.category,
         severity=Severity(level=cause.level, reason="", rule=""),
         state=FindingState.UNKNOWN,
         missing=_NO_HISTORY,

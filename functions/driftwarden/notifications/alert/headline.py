@@ -36,7 +36,7 @@ _FAILURE_CAUSES: Final = {
     StateUnreadable.__name__: "the template or state is unreadable",
     TimeoutError.__name__: "it timed out",
 }
-_TOPICS: Final = {
+_CATEGORY_NAMES: Final = {
     SCAN_FAILURE_ID: "Failed scan",
     COVERAGE_GAP_ID: "Incomplete scan",
     "stackDestroyed": "Deletion",
@@ -55,7 +55,7 @@ _COUNT_ORDER: Final = (*_WORDS.values(), "accepted", "ignored", "to review", "no
 _MAX_COMPARED_SENTENCES: Final = 60
 _MAX_STACK_NAMES: Final = 10
 _NAME_LENGTH: Final = 30
-_TOPIC_LENGTH: Final = 80
+_CATEGORY_LENGTH: Final = 80
 
 
 def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
@@ -73,17 +73,18 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
 
 def format_cause(cause: Cause) -> str:
     """Format a cause, as in `SQS::Queue Policy ended`."""
-    topic = shorten_middle(_TOPICS.get(cause.topic, cause.topic.removeprefix("AWS::")), _TOPIC_LENGTH)
-    if cause.is_ended_problem:
-        return describe_end(topic)
-    suffixes = {"accepted": f" {cause.end}", "ended": " ended", "notice": " notice"}
-    return topic + suffixes.get(cause.kind, "")
+    name = _CATEGORY_NAMES.get(cause.category, cause.category.removeprefix("AWS::"))
+    category = shorten_middle(name, _CATEGORY_LENGTH)
+    if cause.is_cleared_problem:
+        return describe_end(category)
+    suffixes = {"accepted": f" {cause.closed_state}", "ended": " ended", "notice": " notice"}
+    return category + suffixes.get(cause.kind, "")
 
 
 def _describe_rule_file(outline: Outline) -> str:
     if is_rule_file_invalid(outline):
         return "the stored file is invalid"
-    if any(update.cause.topic == "rulesChanged" for update in outline.updates):
+    if any(update.cause.category == "rulesChanged" for update in outline.updates):
         return "rules changed"
     return "its record was replaced"
 
@@ -109,7 +110,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
     first = outline.updates[0]
     if scan is None:
         return Headline(_name_cause(first.cause))
-    if counts.total() == 1 and first.cause.topic == "stackFailed":
+    if counts.total() == 1 and first.cause.category == "stackFailed":
         return Headline("a stack operation failed")
     if counts.total() == 1 and scan.incomplete_resources:
         return Headline(f"{_format_name(scan.incomplete_resources[0])} not compared")
@@ -126,7 +127,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
 
 def _quote_end(update: Update, title: str, word: str) -> str:
     """Return the title that alerted, after how it ended if that is no plain end."""
-    if update.cause.is_over and word not in ("undone", "overwritten"):
+    if update.cause.is_all_clear and word not in ("undone", "overwritten"):
         return describe_end(title)
     return f"{word}: {title}"
 
@@ -192,7 +193,7 @@ def _get_word(outline: Outline, update: Update) -> str:
     finding = outline.loader.load_finding(update)
     if finding is None:
         return "to review"
-    if finding.state is FindingState.RESOLVED and not update.cause.is_over:
+    if finding.state is FindingState.RESOLVED and not update.cause.is_all_clear:
         return "undone"  # Someone removed a value that a `by` rule hid, which is not good news.
     if finding.state is FindingState.RESOLVED:
         return "ended"
@@ -257,6 +258,6 @@ def _format_name(item: AlertFinding | ResourceResult) -> str:
 
 def _name_cause(cause: Cause) -> str:
     """Like `format_cause`, for a subject. Whoever may tag a resource chooses a tag's key."""
-    if cause.topic.startswith("Tags."):
-        cause = cause._replace(topic=format_property(cause.topic))
+    if cause.category.startswith("Tags."):
+        cause = cause._replace(category=format_property(cause.category))
     return format_cause(cause)

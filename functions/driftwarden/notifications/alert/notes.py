@@ -69,13 +69,13 @@ def format_extent(stacks: int, accounts: int) -> str:
 
 def _select_warnings(outline: Outline, scan: StackScan) -> list[str]:
     """Return the last warnings, which name the buckets whose rules and acceptances applied."""
-    if all(update.cause.topic == "stackFailed" for update in outline.updates):
+    if all(update.cause.category == "stackFailed" for update in outline.updates):
         return []  # No rule is involved, and a warning would repeat the notice.
     return scan.report.warnings[-2:]
 
 
 def _describe_repeats(outline: Outline) -> str:
-    tools = {name for update in outline.updates for name in update.new_tools}
+    tools = {name for update in outline.updates for name in update.new_automated_roles}
     if names := sorted(tools):
         return f"Repeats of such an edit by {join_names(names, _MAX_TOOLS)} go to the daily digest."
     return ""

@@ -143,7 +143,7 @@ class Outline:
         leading = self.leading_update
         if leading is None or (first := self.loader.load_finding(leading)) is None:
             return []
-        outcome = attrgetter("stack", "cause.kind", "cause.end")
+        outcome = attrgetter("stack", "cause.kind", "cause.closed_state")
         details = []
         for position, update in enumerate(self.updates):
             finding = outcome(update) == outcome(leading) and self.loader.load_finding(update)
