@@ -22,7 +22,7 @@ RETIRED: Final = {
     "revert role": r"writer role|(?<!-)\breverter\b",
     "hub account": r"deployment's account",
     "location": r"state source",
-    "deploy": r"\b(?:after|before|during|by) (?:an?|the) deployment\b|(?:failed|last|running) deployment"
+    "stack update": r"\b(?:after|before|during|by) (?:an?|the) deployment\b|(?:failed|last|running) deployment"
     r"|deployment (?:(?:is|was) running|(?:can |may )?(?:changes|deletes|overw|replace|update))",
 }
 """Patterns of retired words, by the term to use instead."""
@@ -36,7 +36,7 @@ EXCEPTIONS: Final = (
 INTERNAL: Final = (
     "acceptance", "approval gate", "change event", "control bucket", "event log", "finding history",
     r"\bgaps?\b", "hub account", "member account", "reader role", "reports bucket", "responder",
-    "revert role", "severity override", "suppress", "watched stack",
+    "revert role", "severity override", "watched stack",
 )  # fmt: skip
 """Patterns of terms that the architecture page defines, and that a user of the command does not know."""
 RETIRED_IN_CODE: Final = {
@@ -93,7 +93,7 @@ def test_help_has_no_term_that_only_the_code_needs() -> None:
     ("source", "terms"),
     [
         ('print(f"Add {rule} to the ignore " "file.")', ["rule file"]),
-        ('reason = "a deployment overwrote the edit"', ["deploy"]),
+        ('reason = "a deployment overwrote the edit"', ["stack update"]),
         ('reason = "Upgrade the deployment."', []),
         ('"""Compare with the baseline."""', []),
     ],
