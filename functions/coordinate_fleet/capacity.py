@@ -49,7 +49,8 @@ def describe_limits(
     # Scanning hundreds of regions at once is seldom needed, and could use up the account's Lambda quota.
     advised = min(all_at_once, 2 * max(event.max_concurrency, shares), MAX_CONCURRENCY)
     concurrency_limit = (
-        "Its region waits while other regions are scanned. To scan more regions at the same time, "
+        "The stack's region had to wait while other regions were scanned. "
+        "To scan more regions at the same time, "
         f"{advise_change(f'raise max_concurrency to {advised}')} {_GUIDE}."
     )
     time_limit = (

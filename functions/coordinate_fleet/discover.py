@@ -250,7 +250,7 @@ def _rate_exclusion(
     # A history that could not be read may have a critical finding.
     is_critical = SeverityLevel.CRITICAL in levels or not all(row.updated_at for row in rows)
     counts = format_levels(levels) or "none"
-    sentence = f"Scanned stacks that it covers: {len(rows):,}. Open findings: {counts}."
+    sentence = f"Scanned stacks that the exclusion covers: {len(rows):,}. Open findings: {counts}."
     level = SeverityLevel.CRITICAL if is_critical else SeverityLevel.HIGH
     return ExclusionExtent(level, sentence, [row.stack_id for row in rows])
 

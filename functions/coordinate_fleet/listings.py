@@ -122,7 +122,7 @@ def _load_shards(event: FleetEvent, environment: FleetEnvironment, numbers: Sequ
     sources = resolve_sources(event, environment, accounts)
     marks = []
     failed = StackListing(
-        (), {WHOLE_SOURCE: "The step that lists it failed. Check the log of the fleet function."}
+        (), {WHOLE_SOURCE: "The step that lists its stacks failed. Check the log of the fleet function."}
     )
     listings = dict.fromkeys(sources, failed)
     for number in numbers:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
@@ -71,14 +72,15 @@ def track_unscanned(
 
 def _describe_unscanned(missed: Sequence[StackRow], run: str, now: datetime) -> Problem:
     example = missed[0]
+    stacks = f"{format_count(len(missed), 'stack')}, including {example.stack_id.description}"
     return Problem(
         key=_UNSCANNED,
         kind="fleet",
         severity=SeverityLevel.HIGH,
         summary="watched stacks were not scanned",
-        message=f"{len(missed):,} in all, such as {example.stack_id.description}. {example.problem} "
+        message=f"The fleet did not scan {stacks}. {example.problem} "
         "The logs of the fleet's Lambda function and state machine have the details.",
-        end_message=f"It affected {len(missed):,} in all, such as {example.stack_id.description}.",
+        end_message=f"The problem affected {stacks}.",
         is_lost_watch=True,
         since=now,
         run=run,
@@ -102,7 +104,7 @@ def _describe_gap(gap: DiscoveryFailure, advice: str, run: str, now: datetime) -
         severity=severity,
         summary=summary,
         message=redact_message(message + advice),
-        end_message=redact_message(f"It affected {gap.location}."),
+        end_message=redact_message(f"The problem affected {gap.location}."),
         is_lost_watch=bool(gap.stacks),
         since=now,
         run=run,
@@ -114,7 +116,10 @@ def _describe_denied_regions(gaps: Sequence[DiscoveryFailure], run: str, now: da
     regions = ", ".join(sorted({gap.denied_region for gap in gaps}))
     gap = DiscoveryFailure(location=f"Any stacks in {regions} are not watched", reason=gaps[0].reason)
     return _describe_gap(gap, "", run, now).model_copy(
-        update={"summary": "your organization denies some regions", "end_message": f"It affected {regions}."}
+        update={
+            "summary": "your organization denies some regions",
+            "end_message": f"The problem affected {regions}.",
+        }
     )
 
 

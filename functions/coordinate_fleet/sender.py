@@ -147,7 +147,7 @@ class FleetSender:
         """Raise `PublishError` if anything could not be loaded, sent or recorded. It stays due."""
         if self.errors:
             raise PublishError(
-                f"{len(self.errors):,} alerts were not sent or recorded. The first: {self.errors[0]}"
+                f"{len(self.errors):,} alerts were not sent or recorded. The first error: {self.errors[0]}"
             )
 
     def _update_stack_list(self, stored: Iterable[str], added: Iterable[StackId]) -> list[str]:

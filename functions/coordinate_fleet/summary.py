@@ -191,7 +191,7 @@ def flag_missed_scans(
         was_expected = member.is_unlisted or build_stack_path(row.stack_id) in expected
 
         if was_expected and not was_scanned_in_run:
-            problem = f"The fleet did not scan it the last time; the result is from {row.scanned_at}."
+            problem = f"The fleet's last run did not scan this stack, so its result is from {row.scanned_at}."
             checked_rows.append(mark_not_scanned(row, problem))
         elif is_still_due and member.due_since and has_elapsed(member.due_since, now, max_wait):
             wait = f"No run has had time for this stack since {format_timestamp(member.due_since)}."

@@ -51,7 +51,8 @@ def process_batch(event: Mapping[str, Any], environment: ChangeEventEnvironment)
             errors.append(f"{scan['stack']} ({format_aws_error(error)})")
     if errors:
         raise PublishError(
-            f"{len(errors)} scans are delayed because they could not be started, first of {errors[0]}. "
+            f"{len(errors)} scans are delayed because they could not be started. "
+            f"The first is the scan of {errors[0]}. "
             "Check that this function's role may invoke the scan functions and use the scan queue."
         )
     response = {"messages": len(messages), "scans": started}

@@ -77,7 +77,9 @@ class StackRouter:
         bucket = self._bucket
         if key not in _cache or _cache[key].etag != entry["ETag"]:
             if (stored := bucket.get(key)) is None:
-                raise PublishError(f"s3://{bucket.name}/{key} is unreadable. Allow s3:GetObject on it.")
+                raise PublishError(
+                    f"s3://{bucket.name}/{key} is unreadable. Allow this function s3:GetObject on it."
+                )
             body, etag = stored
             _cache[key] = _CachedIndex(etag, parse_resource_index(body, stack=stack))
         return _cache[key].content

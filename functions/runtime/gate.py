@@ -93,7 +93,7 @@ class GateEnvironment(RevertEnvironment):
         if info.name != run.name or not is_unchanged:
             raise UnverifiedInvocationError(
                 f"The execution is named {info.name}, but its plan requires {run.name}. No action was "
-                "taken. To request a revert, start the revert state machine with findings and reason."
+                "taken. To request a revert, start the revert state machine with `findings` and `reason`."
             )
         self.verifier.verify_parent(info)
         return run, state
@@ -146,7 +146,7 @@ def dispatch_step(event: Any, steps: Mapping[str, StepHandler]) -> dict[str, Any
 
     def work() -> dict[str, Any]:
         environment = GateEnvironment.load()
-        call = parse_input(StepInvocation, event, "an invocation by the approval gate")
+        call = parse_input(StepInvocation, event, "invocation by the approval gate")
         if call.step not in steps:
             raise UsageError(f"Unknown step. This function supports: {', '.join(sorted(steps))}.")
         try:

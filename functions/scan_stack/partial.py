@@ -121,7 +121,7 @@ def check_scan_needed(context: ScanContext) -> None:
     if event.is_event_scan and not event.changes_queue:
         raise ScanSkipped(reason="scans after each edit are disabled for this stack")
     if event.deadline and context.metadata.started > event.deadline:
-        raise ScanSkipped(reason="the fleet is out of time, so it scans this stack first the next time")
+        raise ScanSkipped(reason="the fleet's run is out of time, so its next run scans this stack first")
     can_wait = event.has_events or event.scan_interval_minutes <= _MAX_WAIT_MINUTES
     is_new_event = event.is_event_scan and not event.postponed
     if not (is_new_event and can_wait):
@@ -132,7 +132,8 @@ def check_scan_needed(context: ScanContext) -> None:
         _merge_frequent_writes(history, context.metadata.started)
     elif history.quiet_scans >= MAX_QUIET_SCANS:
         raise ScanSkipped(
-            reason="recent events changed nothing, so these wait for the next scheduled scan",
+            reason="scans for recent CloudTrail events found no change, so new events wait for the next "
+            "scheduled scan",
             waits_for_run=True,
         )
 
@@ -143,7 +144,8 @@ def _merge_frequent_writes(history: FindingHistory, now: datetime) -> None:
         return
     if not has_elapsed(history.updated_at or EPOCH, now, _MAX_SCRIPT_PAUSE):
         raise ScanSkipped(
-            reason="many recent events changed nothing, so these are scanned together with the next ones",
+            reason="scans for many recent CloudTrail events found no change, so new events are collected and "
+            "scanned together",
             retry_later=True,
             delay=_MERGE_INTERVAL - (now - EPOCH) % _MERGE_INTERVAL,
         )
@@ -154,7 +156,7 @@ def postpone_for_lease(event: ScanEvent, holder: LeaseHeld) -> None:
 
     That one runs without the lease, because a duplicate scan is better than no scan.
     """
-    reason = f"scan {holder.scan_id} of this stack is running; its lease expires at {holder.expires}"
+    reason = f"scan {holder.scan_id} of this stack is running, and its lease expires at {holder.expires}"
     if not event.is_urgent:
         raise ScanSkipped(reason=reason, retry_later=event.is_event_scan)
     if event.postponed < MAX_POSTPONEMENTS:

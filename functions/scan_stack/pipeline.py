@@ -158,7 +158,7 @@ def _compare_resources(
     store = loaded.store
     state = loaded.state.result()
     if state is None and (event.is_event_scan or event.services):
-        raise ScanSkipped(reason="the stack no longer exists, which its next scheduled scan reports")
+        raise ScanSkipped(reason="the stack no longer exists, and its next scheduled scan will report that")
     if state is None:
         return _describe_destroyed(context, snapshots, store, clients)
 

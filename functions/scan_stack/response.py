@@ -13,7 +13,7 @@ from driftwarden.notifications.updates import has_due_topic_updates, list_topic_
 from runtime.function import logger, redactor
 from scan_stack.storage import StoredScan
 
-_INACCESSIBLE: Final = "the account is inaccessible, which is alerted"
+_INACCESSIBLE: Final = "the account is inaccessible, and a separate alert reports that"
 
 
 class ScanFailed(DriftwardenError):

@@ -46,7 +46,10 @@ class Recipient(NamedTuple):
 
 CHAT: Final = Recipient("chat")
 SHARED_TOPIC: Final = Recipient("alerts")
-_OUTDATED: Final = "Not included: what was stored before the upgrade. `driftwarden history` has its changes."
+_OUTDATED: Final = (
+    "Not included: data that an earlier Driftwarden release stored before the upgrade. "
+    "`driftwarden history` lists those changes."
+)
 
 
 class _ReadFailure(NamedTuple):
@@ -229,7 +232,7 @@ class DigestCollector:
             body = self._bucket.get_body(key)
             # Only a listing tells a denied object from a missing one.
             if body is None and any(entry["Key"] == key for entry in self._bucket.list_objects(key)):
-                return _ReadFailure("is denied. Check the policies of the bucket and its key.")
+                return _ReadFailure("is denied. Check the bucket policy and the policy of its KMS key.")
         except PublishError as error:
             return _ReadFailure(f"could not be read. {error}")
         return body

@@ -24,7 +24,7 @@ MAX_READS: Final = 400
 MAX_READ_BYTES: Final = 16 * 2**20
 _LOG_PERIOD: Final = timedelta(days=1)
 """A log object's key has the day of its events, which can be before the day on which it was written."""
-_NOT_READ: Final = "It has a newer result than this page shows. Run `driftwarden status`."
+_NOT_READ: Final = "The stack has a newer result than this page shows. Run `driftwarden status`."
 
 
 def load_report(
@@ -52,7 +52,10 @@ def load_report(
     rows = [row for row in status.rows if row.findings or row.omitted or not row.is_excluded]
     warnings = list(dict.fromkeys([*status.warnings, *describe_omitted(rows)]))
     if results.missing_count:
-        reason = "There are too many results that no fleet has reported. Run `driftwarden status`."
+        reason = (
+            "These stacks are in no fleet's report, and there are too many to load for this page. "
+            "Run `driftwarden status`."
+        )
         location = format_count(results.missing_count, "more stack")
         unreadable.append(UnreadableLocation(location=location, reason=reason))
     report = build_fleet_report(rows, now=now, unreadable=unreadable, unwatched=status.unwatched)
@@ -70,7 +73,7 @@ def _load_summaries(
             if summary := _load_summary(bucket, key, exists=key in stored_keys):
                 summaries[key] = summary
         except PublishError as error:
-            reason = f"Its report cannot be read, so stacks may be missing. {log_error(error)}"
+            reason = f"The fleet's report cannot be read, so stacks may be missing. {log_error(error)}"
             unreadable.append(UnreadableLocation(location=f"fleet {name}", reason=reason))
     return summaries, unreadable
 

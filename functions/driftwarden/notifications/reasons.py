@@ -16,22 +16,25 @@ from driftwarden.notifications.situation import SenderKind, Situation
 from driftwarden.notifications.timing import DigestReason
 from driftwarden.notifications.updates import list_updates
 
-_NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
-_UNDELIVERED: Final = "publishing failed, or the topic has no confirmed subscriber"
+_NOT_DRIFT: Final = (
+    "No alert is sent, because the template does not declare this value, and the `undeclared` setting is not "
+    '"drift".'
+)
+_UNDELIVERED: Final = "publishing to SNS failed, or the SNS topic has no confirmed subscriber"
 _GROUPINGS: Final = {
     "": "Alerted at {}.",
-    "inventory": "Alerted at {}, in the fleet's first list of findings.",
+    "inventory": "Alerted at {}, in the summary of the fleet's first scans.",
     IN_DIGEST: "Its last change needed no alert, and was queued for the digest at {}.",
-    "account": "The alert about its account covers it, as of {}.",
+    "account": "Since {}, the alert about the scanning outage in its account covers this finding.",
 }
 _DIGEST_REASONS: Final[dict[str, str]] = {
-    DigestReason.NO_STACK: "Its resource belongs to no stack, and it is not critical.",
-    DigestReason.SHORT_LIVED_STACK: "It ended with the deletion of a short-lived stack.",
-    DigestReason.NEW_RULE: "The alert about its ignore rule covers it.",
-    DigestReason.END: "The change only ends the finding.",
-    DigestReason.SERVICE: "CloudTrail shows only an AWS service as the author.",
-    DigestReason.KNOWN_AUTHOR: "The author is a tool whose earlier edit of this kind has alerted.",
-    DigestReason.BELOW_SETTING: "Its severity is below `digest_below` in the rule file.",
+    DigestReason.NO_STACK: "The resource is unmanaged (no stack declares it), and the edit is not critical.",
+    DigestReason.SHORT_LIVED_STACK: "The finding closed because its short-lived stack was deleted.",
+    DigestReason.NEW_RULE: "A new ignore rule closed the finding, and that ignore rule has its own alert.",
+    DigestReason.END: "The change only closes the finding.",
+    DigestReason.SERVICE: "CloudTrail attributes the edit only to an AWS service.",
+    DigestReason.KNOWN_AUTHOR: "An automated role made the edit, and a similar edit by it has alerted.",
+    DigestReason.BELOW_SETTING: "The finding's severity is below the rule file's `digest_below` setting.",
 }
 
 
@@ -79,15 +82,15 @@ def explain_alerts(
 
 def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[str]:
     if finding.suppression:
-        yield f"Hidden: {finding.end_reason}."
+        yield f"Suppressed: {finding.end_reason}."
         return
     if not finding.assessment.is_drift or not (finding.is_open or finding.end_reason):
         yield _NOT_DRIFT
         return
     if not finding.is_open:
-        yield f"Ended at {format_timestamp(finding.timeline.since)}: {finding.end_reason}."
+        yield f"Closed at {format_timestamp(finding.timeline.since)}: {finding.end_reason}."
     if finding.state is FindingState.UNKNOWN:
-        yield "The last scan could not check it."
+        yield "The last scan could not check this finding."
     if sent and (sent.is_open or sent.grouping in (IN_DIGEST, "account")):
         yield _GROUPINGS.get(sent.grouping, "Alerted at {}, with other findings.").format(
             format_timestamp(sent.at)
@@ -95,9 +98,9 @@ def _explain_state(finding: TrackedFinding, sent: SentAlert | None) -> Iterator[
         if sent.grouping == IN_DIGEST and sent.digest_reason in _DIGEST_REASONS:
             yield _DIGEST_REASONS[sent.digest_reason]
     elif sent and not finding.is_open and sent.at >= finding.timeline.since:
-        yield f"That was announced at {format_timestamp(sent.at)}."
+        yield f"The closure was announced at {format_timestamp(sent.at)}."
     elif not (finding.is_open or finding.revisions.values):
-        yield "It needed no alert, for example because only a running deploy showed it."
+        yield "No alert was needed, for example because the value differed only during a stack update."
 
 
 def _explain_due(hold: Hold | None, situation: Situation, has_publish_failed: bool) -> str:
@@ -105,17 +108,17 @@ def _explain_due(hold: Hold | None, situation: Situation, has_publish_failed: bo
     if situation.sender is SenderKind.FLEET:
         when = f"the next scan of fleet {situation.fleet}"
     if hold:
-        return f"The alert waits, because {hold}."
+        return f"The alert is delayed, because {hold}."
     if has_publish_failed:
-        return f"The alert was not delivered: {_UNDELIVERED}. It is retried by {when}."
-    return f"The alert is due, and is sent by {when} at the latest."
+        return f"The alert was not delivered, because {_UNDELIVERED}. It will be retried by {when}."
+    return f"The alert has not been sent yet, and will be sent by {when} at the latest."
 
 
 def _explain_repeat(
     history: FindingHistory, finding: TrackedFinding, update: Update, situation: Situation
 ) -> str:
     if situation.is_repeated(update):
-        return "The rule file repeats it on every scan."
+        return "The alert is repeated on every scan, because the rule file sets `every_scan`."
     if finding.level is SeverityLevel.CRITICAL or history.is_lost_watch(finding) or finding.value.faults:
-        return "The digest lists it daily."
-    return "The digest lists it weekly."
+        return "While the finding is open, the digest includes it every day."
+    return "While the finding is open, the digest lists it once a week."

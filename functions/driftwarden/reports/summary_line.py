@@ -5,7 +5,7 @@ For example, `✗ Shop (eu-west-1): 1 resource drifted — 5 resources checked`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sized
+from collections.abc import Iterable, Mapping, Sized
 from typing import Final
 
 from driftwarden.core.exit_codes import is_checked
@@ -65,16 +65,21 @@ def _build_verdict(report: StackReport) -> tuple[str, Style]:
 
     if differing := {finding.logical_id for finding in report.findings if not finding.suppression}:
         return f"{format_length(differing, 'resource')} with findings that --strict counts as drift", "warn"
-    if not any(map(_is_compared, report.resources)):
+    if not is_anything_compared(report.resources):
         return "no drift detected, but NOTHING was compared", "warn"
 
     verdict = "no drift detected"
     if report.findings:
-        verdict = f"no drift apart from {format_length(report.findings, 'hidden finding')}"
+        verdict = f"no drift apart from {format_length(report.findings, 'suppressed finding')}"
     is_tolerated = any(item.suppression and item.suppression.is_exception for item in report.findings)
     if is_tolerated or any(map(_has_gap, report.resources)):
         return verdict, "warn"
     return verdict, "good"
+
+
+def is_anything_compared(resources: Iterable[ResourceResult]) -> bool:
+    """Return whether a scan that found no drift compared any value. If not, "no drift" would mislead."""
+    return any(map(_is_compared, resources))
 
 
 def _is_compared(resource: ResourceResult) -> bool:

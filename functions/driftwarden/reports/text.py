@@ -51,7 +51,7 @@ SEVERITY_STYLES: Final[Mapping[SeverityLevel, Style]] = {
     SeverityLevel.MEDIUM: "warn",
     SeverityLevel.LOW: "dim",
 }
-MARKS: Final = "Marks: ~ drifted, +/- expected -> live, + added, - removed, . hidden, ! warning"
+MARKS: Final = "Marks: ~ drifted, +/- expected -> live, + added, - removed, . suppressed, ! warning"
 
 _MAX_FIELDS: Final = 25
 _MAX_VALUE_LENGTH: Final = 400
@@ -100,7 +100,7 @@ def _format_findings(
 
 def format_omitted(summary: str) -> StyledLine:
     """Format a line of `summarize_children`."""
-    return StyledLine(f"  + {summary}; --format jsonl lists all", "warn")
+    return StyledLine(f"  + {summary} (--format jsonl lists them all)", "warn")
 
 
 def _format_heading(resource: ResourceResult) -> Iterator[StyledLine]:
@@ -194,7 +194,7 @@ def format_mismatches(report: StackReport) -> Iterator[StyledLine]:
 def _format_suppressed(report: StackReport) -> Iterator[StyledLine]:
     shown, summaries = summarize_children(sort_suppressed(report.findings))
     yield from (StyledLine(f"  . {format_suppressed(finding)}", "dim") for finding in shown)
-    yield from (StyledLine(f"  . {text} are hidden; --json lists all", "dim") for text in summaries)
+    yield from (StyledLine(f"  . {text} are suppressed (--json lists them all)", "dim") for text in summaries)
 
 
 def format_masked(report: StackReport) -> Iterator[StyledLine]:
@@ -253,7 +253,7 @@ def _format_incomplete(report: StackReport) -> Iterator[StyledLine]:
             if gap.acknowledged_by or not gap.fixable:
                 continue
             yield StyledLine(
-                "        to ignore this warning and every edit of the value, add to the rule file:",
+                "        to ignore this warning and every edit of the value, add this to the rule file:",
                 "dim",
             )
             for line in _format_rule(resource, gap):

@@ -34,8 +34,8 @@ _PUBLISH_TIME: Final = timedelta(seconds=10)
 """A scan saves the history first. If the report is later than this, that write may have failed."""
 _DEFAULT_INTERVAL_MINUTES: Final = 24 * 60
 _TOO_LARGE: Final = (
-    "Its account has too many findings for the fleet to read in time, so this stack's alerts wait. "
-    "List them with `driftwarden status`, and fix them or exclude stacks."
+    "This stack's alerts are delayed, because its account has too many findings for the fleet to read in "
+    "time. List the findings with `driftwarden status`, and then fix them or exclude stacks."
 )
 _ROW_FORMAT: Final = "7"
 """Raise it when rows get a field, so that those that an earlier release cached are built again."""
@@ -200,5 +200,5 @@ def check_age(row: StackRow, now: datetime) -> StackRow:
     if row.destroyed_at or now - parse_timestamp(row.scanned_at) <= limit:
         return row
     return mark_not_scanned(
-        row, f"Scheduled scans are overdue; the result is from {format_time(row.scanned_at)}."
+        row, f"Scheduled scans are overdue, so this result is from {format_time(row.scanned_at)}."
     )

@@ -98,11 +98,11 @@ def describe_total(report: FleetReport) -> str:
     if counts and len(counts) < report.totals.stacks:
         stacks = f"{len(counts):,} of {stacks}"
     if counts and unmanaged:
-        return f"{total}: {sum(counts):,} in {stacks}, and {unmanaged:,} in no stack."
+        return f"{total}: {sum(counts):,} in {stacks}, and {unmanaged:,} in unmanaged resources."
     if counts:
         return f"{total} in {stacks}."
     if unmanaged:
-        return f"{total} in resources that belong to no stack."
+        return f"{total} in unmanaged resources, which no stack declares."
     if any(row.filtered_count for row in report.stacks):
         return "No finding matches the filters."
     if report.unreadable or any(row.has_scan_problem for row in report.stacks):

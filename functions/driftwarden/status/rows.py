@@ -104,7 +104,7 @@ def build_short_row(history: FindingHistory) -> StackRow:
 
 def describe_omitted(rows: Iterable[StackRow]) -> list[str]:
     """Return a warning for each row that was built without its findings."""
-    reason = "Its account has too many findings for this page. `driftwarden status` lists them."
+    reason = "The stack's account has too many findings for this page. `driftwarden status` lists them."
     return [f"{row.stack_id.description}: {reason}" for row in rows if row.omitted]
 
 

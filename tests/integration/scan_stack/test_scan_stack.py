@@ -313,7 +313,7 @@ class TestOverlap:
         monkeypatch.setattr(scan_stack.pipeline, "run_scan", scan_one)
         outer = harness.invoke(event)
         assert inner[0]["skipped"].startswith(
-            "scan request-1 of this stack is running; its lease expires at "
+            "scan request-1 of this stack is running, and its lease expires at "
         )
         assert outer["exitStatus"] == 0
         assert "skipped" in harness.log()

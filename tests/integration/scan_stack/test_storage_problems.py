@@ -20,7 +20,7 @@ from tests.support.memory.unmanaged import PLACEHOLDER
 __all__ = ["memory_environment", "one_thread"]
 
 FIRST_TOKEN, SECOND_TOKEN = "Red3-Meadow-Basalt-47", "Gold8-Canyon-Thistle-15"
-UNCHECKED = "unknown whether this masked value was replaced"
+UNCHECKED = "cannot tell whether this masked value was replaced"
 
 
 @pytest.fixture

@@ -93,10 +93,13 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
     assert [finding.revisions.number for finding in fleet.history.findings] == [1, 1]
     status = run_status()
     assert "Queue-jobs" in status
-    assert "\n2 open findings in resources that belong to no stack.\nThe deployment was not read" in status
-    assert "2 open findings in resources that belong to no stack." in run_status("no_stack")
+    assert (
+        "\n2 open findings in unmanaged resources, which no stack declares.\nThe deployment was not read"
+        in status
+    )
+    assert "2 open findings in unmanaged resources, which no stack declares." in run_status("no_stack")
     assert "Queue-jobs" in invoke_cli_without_capsys("explain", "jobs").out
-    assert "2 open findings in resources that" in run_status("--format", "html")
+    assert "2 open findings in unmanaged resources" in run_status("--format", "html")
     assert run("drift", "--all", "--source", "cloudformation").status == 0
 
 
@@ -374,7 +377,9 @@ def test_resource_that_a_stack_leaves_behind_joins(fleet: CreationFleet, is_dele
     if is_deleted:
         stack.set_status("DELETE_COMPLETE")
         (alert,) = fleet.run_hours(1)
-        assert f"It retained Jobs ({build_queue('jobs')[1]}), Logs (shop)." in " ".join(alert["text"].split())
+        assert f"Its deletion retained Jobs ({build_queue('jobs')[1]}), Logs (shop)." in " ".join(
+            alert["text"].split()
+        )
     else:
         fleet.account.deploy("Shop", Orders=build_queue("orders"))
     assert fleet.run_hours() == []

@@ -29,7 +29,7 @@ __all__ = ["fleet", "new_fleet"]
 PAGE = "pages/status.html"
 SUMMARY = "fleets/all/latest.json"
 SCOPE = StatusScope(frozenset(), {"all": 60})
-NOT_READ = "It has a newer result than this page shows. Run `driftwarden status`."
+NOT_READ = "The stack has a newer result than this page shows. Run `driftwarden status`."
 
 
 def create_bucket() -> ReportBucket:
@@ -117,7 +117,7 @@ def test_unreadable_report_is_named_and_hides_no_finding(fleet: Shops, body: byt
     with pytest.raises(PublishError, match=SUMMARY):
         write_status_page(fleet.account)
     page = fleet.account.objects[PAGE]
-    assert (b"43117" in page, b"Its report cannot be read" in page, b"planted" in page) == (True, True, False)
+    assert (b"43117" in page, b"s report cannot be read" in page, b"planted" in page) == (True, True, False)
 
 
 def test_missed_scan_and_owner_outlast_a_write_of_the_history(fleet: Shops) -> None:

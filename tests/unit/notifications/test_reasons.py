@@ -36,11 +36,14 @@ SENT_END: Final = make_sent(None, 2, at=NOW)
 NOW_TEXT: Final = "2026-06-01T00:00:00Z"
 EARLIER_TEXT: Final = "2026-05-31T23:00:00Z"
 ALERTED: Final = f"Alerted at {EARLIER_TEXT}."
-WEEKLY: Final = "The digest lists it weekly."
-DUE: Final = "The alert is due, and is sent by the next scan at the latest."
-HELD: Final = f"The alert waits, because {Hold.DEPLOY}."
-ENDED: Final = f"Ended at {EARLIER_TEXT}: the live value matches the expected value again."
-NOT_DRIFT: Final = 'Not alerted: the template does not declare the value, and `undeclared` is not "drift".'
+WEEKLY: Final = "While the finding is open, the digest lists it once a week."
+DUE: Final = "The alert has not been sent yet, and will be sent by the next scan at the latest."
+HELD: Final = f"The alert is delayed, because {Hold.DEPLOY}."
+ENDED: Final = f"Closed at {EARLIER_TEXT}: the live value matches the expected value again."
+NOT_DRIFT: Final = (
+    "No alert is sent, because the template does not declare this value, and the `undeclared` setting is not "
+    '"drift".'
+)
 
 REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "unsent": (OPEN, None, DUE),
@@ -48,12 +51,12 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "sent without a page": (
         make_finding(CRITICAL),
         make_sent(CRITICAL),
-        f"{ALERTED} The digest lists it daily.",
+        f"{ALERTED} While the finding is open, the digest includes it every day.",
     ),
     "failed scan": (
         make_finding(HIGH, logical_id=SCAN_FAILURE_ID, type=""),
         SENT,
-        f"{ALERTED} The digest lists it daily.",
+        f"{ALERTED} While the finding is open, the digest includes it every day.",
     ),
     "queued": (
         OPEN,
@@ -68,35 +71,35 @@ REASONS: Final[dict[str, tuple[TrackedFinding, SentAlert | None, str]]] = {
     "inventory": (
         OPEN,
         make_sent(grouping="inventory"),
-        f"Alerted at {EARLIER_TEXT}, in the fleet's first list of findings. {WEEKLY}",
+        f"Alerted at {EARLIER_TEXT}, in the summary of the fleet's first scans. {WEEKLY}",
     ),
     "during a deploy": (make_finding(pending_since=NOW), None, HELD),
     "changed during a deploy": (make_finding(HIGH, pending_since=NOW), SENT, f"{ALERTED} {HELD}"),
     "unchecked": (
         replace(OPEN, state=FindingState.UNKNOWN),
         None,
-        f"The last scan could not check it. {DUE}",
+        f"The last scan could not check this finding. {DUE}",
     ),
     "accepted": (
         make_finding(HIGH, state=FindingState.ACCEPTED, suppression=ACCEPTANCE),
         SENT_END,
-        "Hidden: accepted by alice, with no expiry.",
+        "Suppressed: accepted by alice, with no expiry.",
     ),
     "only listed": (make_finding(is_drift=False), None, NOT_DRIFT),
     "hidden by a setting": (make_finding(state=FindingState.IGNORED), None, NOT_DRIFT),
     "ended unsent": (RESOLVED, None, f"{ENDED} {DUE}"),
-    "end sent": (RESOLVED, SENT_END, f"{ENDED} That was announced at {NOW_TEXT}."),
+    "end sent": (RESOLVED, SENT_END, f"{ENDED} The closure was announced at {NOW_TEXT}."),
     "end covered by the account": (
         RESOLVED,
         replace(SENT_END, grouping="account"),
-        f"{ENDED} The alert about its account covers it, as of {NOW_TEXT}.",
+        f"{ENDED} Since {NOW_TEXT}, the alert about the scanning outage in its account covers this finding.",
     ),
     "only an earlier end sent": (RESOLVED, make_sent(None, 0, at=ago(days=1)), f"{ENDED} {DUE}"),
     "open after a sent end": (OPEN, make_sent(None, 0), DUE),
     "ended with its deploy": (
         make_finding(state=FindingState.RESOLVED),
         None,
-        f"{ENDED} It needed no alert, for example because only a running deploy showed it.",
+        f"{ENDED} No alert was needed, for example because the value differed only during a stack update.",
     ),
 }
 
@@ -116,11 +119,13 @@ def test_reason(finding: TrackedFinding, alert: SentAlert | None, expected: str)
 @pytest.mark.parametrize(("situation", "retry"), [(LISTED, "scan"), (FLEET_RUN, "scan of fleet shops")])
 def test_failed_delivery_names_its_retry(situation: Situation, retry: str) -> None:
     reason = explain(make_history(OPEN), situation, has_publish_failed=True)
-    assert reason.startswith("The alert was not delivered: ")
-    assert reason.endswith(f"It is retried by the next {retry}.")
+    assert reason.startswith("The alert was not delivered, because ")
+    assert reason.endswith(f"It will be retried by the next {retry}.")
 
 
 def test_every_scan_is_named() -> None:
     situation = replace(LISTED, settings=AlertSettings(every_scan=True))
     reason = explain(make_history(OPEN, alert=SENT), situation)
-    assert reason == f"{ALERTED} The rule file repeats it on every scan."
+    assert (
+        reason == f"{ALERTED} The alert is repeated on every scan, because the rule file sets `every_scan`."
+    )

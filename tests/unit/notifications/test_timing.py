@@ -275,11 +275,11 @@ def test_digest_below(level: SeverityLevel, steps: list[Revision], outcomes: str
 @pytest.mark.parametrize(
     ("level", "steps", "name", "sentence"),
     [
-        (LOW, [TOOL, TOOL], "knownAuthor", "is a tool whose earlier edit"),
-        (LOW, [SERVICE], "service", "only an AWS service"),
-        (LOW, [TOOL, undo(OTHER)], "end", "only ends the finding"),
-        (HIGH, [PERSON], "digestBelow", "below `digest_below`"),
-        (HIGH, [SERVICE, OTHER], "digestBelow", "below `digest_below`"),
+        (LOW, [TOOL, TOOL], "knownAuthor", "An automated role made the edit"),
+        (LOW, [SERVICE], "service", "only to an AWS service"),
+        (LOW, [TOOL, undo(OTHER)], "end", "only closes the finding"),
+        (HIGH, [PERSON], "digestBelow", "below the rule file's `digest_below`"),
+        (HIGH, [SERVICE, OTHER], "digestBelow", "below the rule file's `digest_below`"),
     ],
 )
 def test_reason_for_the_digest_is_stored_and_explained(

@@ -62,6 +62,12 @@ def test_one_line_counts_what_was_not_compared(scan: ScanReport) -> None:
     assert "Nothing was compared" not in text
 
 
+def test_failed_reads_alone_are_not_called_free_of_drift(clean: ScanReport, scan: ScanReport) -> None:
+    summary = clean.summary.model_copy(update={"checked": 0})
+    text = render(clean.model_copy(update={"resources": scan.uncompared, "summary": summary}))
+    assert ("Nothing was compared." in text, "No drift was found" in text) == (True, False)
+
+
 def test_clean_summary_requires_complete_comparison(clean: ScanReport, scan: ScanReport) -> None:
     assert "No drift was found. 1 resource is in sync." in render(clean)
     assert "No drift was found" not in render(scan)

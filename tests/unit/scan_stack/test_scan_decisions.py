@@ -72,14 +72,14 @@ def delays(monkeypatch: pytest.MonkeyPatch) -> list[timedelta]:
         "events are disabled": ({"touched": [WRITE]}, 0, "disabled"),
         "in time": ({"deadline": NOW}, 0, ""),
         "too late": ({"deadline": EARLIER}, 0, "out of time"),
-        "quiet stack": (EVENT, MAX_QUIET_SCANS, "changed nothing"),
+        "quiet stack": (EVENT, MAX_QUIET_SCANS, "found no change"),
         "urgent": (URGENT, MAX_QUIET_SCANS, ""),
         "postponed event": (EVENT | {"postponed": 1}, MAX_QUIET_SCANS, ""),
         "rare schedule": (EVENT | {"scanIntervalMinutes": 300}, MAX_QUIET_SCANS, ""),
         "rare runs of a fleet": (
             EVENT | {"scanIntervalMinutes": 300, "fleet": "all"},
             MAX_QUIET_SCANS,
-            "changed nothing",
+            "found no change",
         ),
     },
 )

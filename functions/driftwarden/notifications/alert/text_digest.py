@@ -18,7 +18,6 @@ from driftwarden.wording.description import (
     describe_level,
     summarize_edit,
 )
-from driftwarden.wording.sentence import format_property
 
 
 class Section(NamedTuple):
@@ -78,7 +77,7 @@ def describe_ended_edit(titles: Sequence[str], actions: Collection[DigestAction]
 
 def _build_edit_key(line: AlertDigestLine) -> EditKey:
     end = ""
-    if line.section == "ends":
+    if line.section == "ends" or line.title:
         end = line.summary
     state = (line.is_open, frozenset(line.counts.items()), end)
     key = EditKey(
@@ -102,6 +101,8 @@ def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
     place = f"{resource} in {stacks}"
     if first.finding_count > 1:
         place = f"{first.finding_count:,} resources in {stacks}, such as {resource}"
+        if first.stack_count > 1:  # The sentence and the fields that follow are those of this one resource.
+            place += f" in {first.stacks[0]}"
     rating = describe_level(first.severity, is_over=not first.is_open)
     texts = [f"{rating}  {place}: {_format_summary(lines)}; {_format_events(lines, period)}"]
     if len(lines) > 1:
@@ -136,15 +137,13 @@ def _format_ids(lines: Sequence[AlertDigestLine]) -> str:
 def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
     first = lines[0]
     summary = shorten_middle(first.summary, _MAX_SUMMARY_LENGTH)
-    if first.section == "ends":  # The summary of an end says only why it ended.
+    if first.section == "ends" or first.title:  # The summary of an end says only why it ended.
         titles = [line.sentence.title for line in lines]
         if len(lines) == 1:  # No line of details follows, so only the sentence can name the property.
             titles = [first.sentence.text]
         return describe_ended_edit(titles, first.counts, summary)
     if len(lines) > 1:
         return summarize_edit([line.sentence.title for line in lines])
-    if first.section == "authors" and first.omits_property and not first.is_open:  # It can be about an undo.
-        return f"drift of {format_property(first.path)}: {summary}"
     return summary
 
 
@@ -181,7 +180,8 @@ def _join_first(names: list[str], total: int) -> str:
 def _format_counts(line: AlertDigestLine) -> str:
     """Format `changed 3 times and undone once`. A single change of each finding needs no count."""
     if sum(line.counts.values()) == line.finding_count and len(line.counts) == 1:
-        if "undone" in line.counts:  # The author who follows made the undo, not the edit.
+        is_attributed_undo = line.section == "authors" and line.title
+        if "undone" in line.counts or is_attributed_undo:  # Whoever is named next made the undo.
             return "undone"
         return ""
     parts = []

@@ -24,7 +24,7 @@ from driftwarden.notifications.digest.lines import Line
 from driftwarden.notifications.digest.problems import ProblemGroup
 from driftwarden.storage.location import ReportLocation
 from driftwarden.wording.description import ResourceName, describe_end
-from driftwarden.wording.sentence import format_name, format_property
+from driftwarden.wording.sentence import format_name
 
 _LINE_LIMITS: Final = (60, 30, 10, 3, 1)
 """The numbers of lines in each section to try until the message fits."""
@@ -204,10 +204,14 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
     finding_ids = list(dict.fromkeys(entry.finding.id for entry in entries if entry.finding.id))
     first_at = min(entry.at for entry in entries)
     earlier = [entry.opened_at for entry in entries if entry.opened_at and entry.opened_at < first_at]
-    sentence = leading.heading
+    is_closure = line.section == "ends" or bool(leading.end_reason)
+    sentence = leading.finding.summary if is_closure else leading.heading
+    if line.has_different_changes:
+        sentence = sentence.add_label("different changes, for example")
+    summary = sentence.text
     title = ""
-    if line.section == "ends":
-        sentence = leading.finding.summary
+    if is_closure:
+        summary = leading.heading.text
         title = sentence.text or "the resource drifted"
     return AlertDigestLine(
         section=line.section,
@@ -224,7 +228,7 @@ def _describe_line(line: Line, labels: Mapping[StackId, str]) -> AlertDigestLine
         logical_id=leading.finding.resource.logical_id,
         physical_id=leading.finding.resource.physical_id,
         construct_path=leading.finding.resource.construct_path,
-        summary=leading.heading.text,
+        summary=summary,
         summary_lead=sentence.lead,
         summary_detail=sentence.detail,
         omits_property=sentence.omits_property,
@@ -251,10 +255,10 @@ def _summarize_line(line: AlertDigestLine) -> str:
     """Only a finding's sentence is quoted. Whoever edits or accepts chooses the names and the reasons."""
     if "stackDeleted" in line.counts:
         return f"{format_count(line.stack_count, 'short-lived stack')} deleted"
-    if line.section == "authors" and line.is_open:
-        return f"author found for drift of {format_property(line.path)}"
+    if line.section == "authors" and line.is_open and not line.title:
+        return f"principal identified: {line.sentence.title}"
     if line.section == "authors":
-        return "the author of an earlier alert is known"
+        return "principal identified for an earlier alert"
     if line.section == "ends":
         (action,) = line.counts
         if action in ("accepted", "ignored"):

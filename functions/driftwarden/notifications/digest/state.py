@@ -174,5 +174,5 @@ class DigestStateStore:
             self.state, self._etag = self._load()
         raise PublishError(
             f"s3://{self._bucket.name}/{DIGEST_STATE_KEY} was not saved because every write conflicted. "
-            "Check that the role has s3:GetObject on it."
+            "Check that the digest function's role has s3:GetObject on that object."
         )

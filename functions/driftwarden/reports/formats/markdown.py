@@ -12,6 +12,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import Outcome
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.summary_line import is_anything_compared
 from driftwarden.wording.description import Entry, FindingView, describe_edits, list_changes
 from driftwarden.wording.display import (
     format_suppressed,
@@ -45,20 +46,30 @@ def render(scans: Sequence[ScanReport]) -> bytes:
     ]
     summary = _format_summary(scans, len(rows))
     if suppressed:
-        summary += f", {len(suppressed):,} hidden"
+        summary += f", {len(suppressed):,} suppressed"
     lines = [
         f"### Driftwarden: {summary}",
         *format_table(_COLUMNS, rows),
-        *format_list("Hidden findings:", suppressed),
+        *format_list("Suppressed findings:", suppressed),
         *format_list("Warnings and resources that were not fully compared:", notes, _MAX_NOTES_LENGTH),
     ]
     return "\n".join((*lines, "")).encode()
 
 
 def _format_summary(scans: Sequence[ScanReport], finding_count: int) -> str:
-    stacks = format_count(len(scans), "stack")
     if finding_count:
-        return f"{format_count(finding_count, 'finding')} in {stacks}"
+        return f"{format_count(finding_count, 'finding')} in {format_count(len(scans), 'stack')}"
+    compared = [scan for scan in scans if scan.findings or is_anything_compared(scan.resources)]
+    if not compared:
+        return f"nothing was compared in {format_count(len(scans), 'stack')}"
+    summary = _describe_no_drift(compared)
+    if others := len(scans) - len(compared):
+        summary += f", but nothing was compared in {format_count(others, 'other stack')}"
+    return summary
+
+
+def _describe_no_drift(scans: Sequence[ScanReport]) -> str:
+    stacks = format_count(len(scans), "stack")
     resources = (resource for scan in scans for resource in scan.resources)
     if any(item.cause or item.gaps or item.outcome is Outcome.NOT_SUPPORTED for item in resources):
         return f"no drift in the compared resources of {stacks}"

@@ -166,7 +166,7 @@ def test_mask_with_an_empty_read_refuses_the_whole_resource(
 def test_recorded_mask_gets_advice_to_accept_and_none_to_revert(account: Account, recorded: str) -> None:
     deploy_stage(recorded, STALE)
     page = account.drift("--format", "html").out
-    assert ("it differs even without an edit" in page) is (recorded == "***")
+    assert ("finding appears even without an edit" in page) is (recorded == "***")
     assert ("--revert" in page) is (recorded != "***")
 
 

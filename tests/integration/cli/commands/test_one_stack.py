@@ -298,16 +298,16 @@ class TestFleetStack:
         text = explain("Shop1")
         assert all(
             part in text
-            for part in ("watched by fleet all", "Next scan of the fleet: by", "Alerted at", "lists it daily")
+            for part in ("watched by fleet all", "Next scan of the fleet: by", "Alerted at", "it every day")
         )
         del shops.account.get("Shop1", "Queue")["Policy"]
         shops.run()
-        assert "That was announced at" in explain("Shop1")
+        assert "The closure was announced at" in explain("Shop1")
 
     def test_burst_is_held_and_then_grouped(self, shops: Shops) -> None:
         shops.subscribe(*STACKS)
         held = [stack for stack in STACKS if not shops.send_event(stack, "Logs")]
-        assert "waits, because the same cause was just sent" in explain(held[0])
+        assert "delayed, because an alert about the same kind of change was sent" in explain(held[0])
         shops.run()
         assert "with other findings" in explain(held[0])
 
@@ -326,19 +326,19 @@ class TestFleetStack:
         shops.fields["undeclared"] = "report"
         shops.subscribe("Shop1", destination=f"arn:aws:logs:us-east-1:{ACCOUNT}:destination:own")
         assert shops.run() == []
-        assert "Not alerted: the template does not declare the value" in explain("Shop1")
+        assert "No alert is sent, because the template does not declare this value" in explain("Shop1")
 
     def test_missing_subscriber_is_named(self, shops: Shops) -> None:
         shops.account.empty_topics.add("alerts")
         shops.edit("Shop1", VisibilityTimeout=5)
         shops.run()
-        assert "no confirmed subscriber. It is retried by the next scan" in explain("Shop1")
+        assert "no confirmed subscriber. It will be retried by the next scan" in explain("Shop1")
 
     def test_rule_and_exclusion_are_given_with_their_reasons(self, shops: Shops) -> None:
         shops.account.objects["ignore.toml"] = RULE + b'[[exclude]]\nstack = "Shop2"\nreason = "a sandbox"\n'
         shops.subscribe("Shop1")
         shops.run()
-        assert "Hidden: ignored" in explain("Shop1")
+        assert "Suppressed: ignored" in explain("Shop1")
         assert "is not watched.\nFleet all excludes Shop2: a sandbox." in explain("Shop2")
         assert "a sandbox" in invoke("scan", "Shop2").err
 
@@ -375,7 +375,7 @@ class TestListedStack:
     def test_finding_is_listed_as_often_as_is_shown(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1
         stack.scan()
-        assert "The digest lists it daily." in explain("Shop")
+        assert "the digest includes it every day." in explain("Shop")
         stack.wait(24.01)
         assert "Next scan: overdue" in explain("Shop")
         assert [digest["severity"] for digest in run_digest(stack)] == ["critical"]
@@ -384,7 +384,7 @@ class TestListedStack:
         stack.live["Queue"] = 90
         stack.lock()
         assert stack.scan() == []
-        assert "a deploy of this stack" in explain("Shop")
+        assert "an update of this stack" in explain("Shop")
 
     def test_failed_publish_is_named(self, stack: WatchedStack) -> None:
         stack.live["Queue"] = 90
@@ -399,7 +399,7 @@ class TestListedStack:
         stack.accept("Ssh", "--reason", f"vendor {key} \x1b[2J")
         stack.scan()
         text = explain("Shop")
-        assert ("Hidden: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
+        assert ("Suppressed: accepted" in text, "\x1b" in text, key in text) == (True, False, False)
 
     def test_failed_scan_is_not_called_clean_or_full(self, stack: WatchedStack) -> None:
         stack.deny_state()

@@ -122,8 +122,8 @@ class TestCsv:
 
 class TestMarkdown:
     def test_one_row_per_finding_by_severity(self, scan: ScanReport) -> None:
-        title, _, *table = render("markdown", scan).partition("\n\nHidden")[0].splitlines()
-        assert title == "### Driftwarden: 4 findings in 1 stack, 1 hidden"
+        title, _, *table = render("markdown", scan).partition("\n\nSuppressed")[0].splitlines()
+        assert title == "### Driftwarden: 4 findings in 1 stack, 1 suppressed"
         cells = [line.split(" | ") for line in table[2:]]
         assert [row[2].split()[0] for row in cells] == ["`Url", "`Topic", "`Orders", "`Orders"]
         assert cells[1][3].startswith("the topic was deleted.")
@@ -134,8 +134,19 @@ class TestMarkdown:
             "markdown", scan
         )
         assert render("markdown", clean) == "### Driftwarden: no drift in 1 stack\n"
-        unread = clean.model_copy(update={"resources": scan.uncompared})
-        assert "no drift in the compared resources of 1 stack" in render("markdown", unread)
+        partly_read = clean.model_copy(update={"resources": [*clean.resources, *scan.uncompared]})
+        assert "no drift in the compared resources of 1 stack" in render("markdown", partly_read)
+
+    @pytest.mark.parametrize("is_empty", [False, True])
+    def test_stack_of_which_nothing_was_compared_is_not_called_free_of_drift(
+        self, scan: ScanReport, clean: ScanReport, is_empty: bool
+    ) -> None:
+        resources = [] if is_empty else scan.uncompared
+        unread = clean.model_copy(update={"resources": resources})
+        assert render("markdown", unread).startswith("### Driftwarden: nothing was compared in 1 stack\n")
+        assert render("markdown", clean, unread).startswith(
+            "### Driftwarden: no drift in 1 stack, but nothing was compared in 1 other stack\n"
+        )
 
     def test_hostile_text_stays_in_its_cell_and_is_code(self, hostile: ScanReport) -> None:
         for line in render("markdown", hostile).splitlines():
