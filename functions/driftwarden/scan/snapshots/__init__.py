@@ -1,30 +1,51 @@
-"""Detects changes to the live values that no template records, by comparing with earlier scans.
+"""Detects the edits that a template cannot reveal, by comparing each scan with what earlier scans saw.
 
-`storage/document.py` has the stored format of a snapshot.
+A template declares only some of a resource's settings. Suppose that it omits a queue's `MaximumMessageSize`,
+and Alice lowers that size in the console. The template says nothing about the size, so the reliable way to
+notice her edit is to remember the earlier value. A *snapshot* is that memory: one JSON object per stack in
+S3, with the undeclared live values of each resource. If a value is declared but *unknown* to us, as with a
+`NoEcho` parameter, the snapshot has a hash of the live value. Secrets are stored only as keyed hashes
+(HMACs).
 
-The scanner enters through `store.py`. The command and the gate use `reader.py`, which saves nothing. Both
-load the hashes of known secrets (`storage/secret_hashes.py`), and then run `diff.py` for each resource:
+Comparing two reads is easy. Most of this package deals with two harder questions.
 
-1. Decide what to expect (`expected_values.py`). After a deploy, take new values
-   (`values/deploy_snapshots.py`), but keep the earlier values that the deploy does not explain
+Who changed the value? A stack update or AWS itself can also change an undeclared value, and that is not
+drift. Driftwarden then *adopts* the new value: it stores it as the expected value, without an alert. But
+adopting everything after each stack update would also adopt Alice's edit. So each module here only looks for
+an indication that a stack update set a value (a `DeploySignal`), and `origin.py` alone decides whether that
+indication is strong enough. Read that module first.
+
+Was an earlier finding really fixed? A difference also disappears when the expected value becomes unknown, or
+when the snapshot is lost. So each finding stores hashes of its live value and of its template (its
+`Evidence`), and stays open until a scan can tell from them why the difference is gone.
+
+Stacks that cdkd deploys add a complication. After each stack update, cdkd records the live values in its
+state file. We call that record cdkd's *capture*, and use it as the expected values. But it also records any
+edit that is live at the time. We call such an edit *absorbed*, and the snapshot keeps the earlier value so
+that it is still reported.
+
+Scheduled scans enter through `store.py`. The CLI and the approval gate use `reader.py`, which saves nothing.
+Both load the hashes of known secrets (`storage/secret_hashes.py`), and then run `diff.py` for each resource:
+
+1. Decide which values to expect (`expected_values.py`). After a stack update, start from the new live values
+   (`values/deploy_snapshots.py`), but keep the earlier values whose change the update does not explain
    (`deploys/deploy_change.py`, `deploys/absorbed.py`).
-2. Compare (`read_comparison.py`) the undeclared values with the stored ones
-   (`values/undeclared_comparison.py`), and the values that we cannot resolve with their hashes
-   (`hidden/changes.py`, `hidden/policies.py`).
-3. Set aside what a deploy changed (`side_effect_filter.py`, `deploys/side_effects.py`), or a failed one left
-   (`deploys/failed_stacks.py`), what AWS is still applying (`deploys/pending.py`), and what this release
-   reads for the first time (`new_reads.py`).
+2. Compare (`read_comparison.py`) the undeclared values with the stored values
+   (`values/undeclared_comparison.py`), and the unknown values with their hashes (`hidden/changes.py`,
+   `hidden/policies.py`).
+3. Set aside the changes that are not edits: values that a stack update changed indirectly
+   (`side_effect_filter.py`), that a failed update left behind (`deploys/failed_stacks.py`), that AWS is still
+   applying (`deploys/pending.py`), or that this release of Driftwarden reads for the first time
+   (`new_reads.py`).
 4. Decide whether the findings of earlier scans are still open (`open_findings/`).
 5. Record what the next scan needs (`values/updates.py`, `open_findings/acceptances.py`,
    `values/correct_values.py`, `values/edit_defaults.py`).
 
-Steps 1 to 4 only find the signal of a deploy. `origin.py` decides whether that explains a changed value.
+Each folder imports only those below it. In names, "deploy" means a stack update and "hidden" means unknown.
 
-Each folder imports only those below it:
-
-    deploys/        Finds the signal that a deploy, or a failed one, set a value.
-    hidden/         Compares hashes where a declared value is hidden, as by a NoEcho parameter.
-    open_findings/  Decides whether earlier findings and acceptances have ended.
+    deploys/        Looks for indications that a stack update, even a failed one, set a value.
+    hidden/         Compares hashes where a declared value is unknown.
+    open_findings/  Decides whether earlier findings can close, and whether acceptances still apply.
     values/         Selects, compares and updates the values that a snapshot keeps.
-    storage/        Defines the stored snapshot, and reads and writes it with its hash key.
+    storage/        Defines the stored format (`document.py`), and reads and writes it with its HMAC key.
 """

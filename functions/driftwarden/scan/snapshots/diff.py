@@ -1,8 +1,12 @@
-"""Compares a resource with its snapshot from earlier scans, and builds the next snapshot.
+"""Compares each resource with its snapshot from earlier scans, and builds the next snapshot.
 
-The results that come in were already compared with the template. This adds the changes that only an earlier
-read can show, such as an edit of a timeout that the template omits. `diff_all` runs `diff` for each resource,
-checks the code of all functions together, and then runs `_finish` for each resource.
+The results that come in were already compared with the template. This module adds the changes that only an
+earlier read can show. For example, the template omits a queue's visibility timeout, the snapshot has 30, and
+AWS now returns 60. The result gains that difference, and the next snapshot keeps 30, so that the edit is
+reported until someone undoes it.
+
+Start at `SnapshotDiffer.diff_all`. It runs `diff` for each resource, checks the code of all Lambda functions
+together, and then runs `_finish` for each resource.
 """
 
 from __future__ import annotations
@@ -68,10 +72,16 @@ class ResourceDiff(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class SnapshotDiffer:
-    """Compares the resources of one stack with their snapshots. `now` is ISO 8601, UTC.
+    """Compares the resources of one stack with their snapshots.
 
-    The side effects of a deploy count as drift unless `history` and `events` are set.
-    `findings` has those of earlier scans.
+    Attributes:
+        hasher: Computes the keyed hashes that are stored in place of secrets.
+        now: The time of this scan (ISO 8601, UTC).
+        findings: The findings that earlier scans left open.
+        history: The stack's finding history, which says when each resource was last read.
+        events: CloudTrail's event history. Without this and `history`, an undeclared value that a stack
+            update changed indirectly cannot be told from an edit, and counts as drift.
+        saves_snapshots: Whether the caller stores the new snapshots, so that the next scan can rely on them.
     """
 
     scanner: ResourceScanner
@@ -97,10 +107,11 @@ class SnapshotDiffer:
         return finished
 
     def diff(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
-        """Return the result with the changes since the snapshot, and the snapshot to store.
+        """Compare one resource with its snapshot, and return the extended result and the snapshot to store.
 
-        `stored` is never modified, and is returned if this read must not replace it. Values stay as
-        adopted, so a change is reported for as long as it persists.
+        An edited value does not replace the expected value in the snapshot, so the edit is reported for as
+        long as it persists. `stored` is never modified. It is returned as the snapshot to store if this read
+        cannot be trusted, for example because the read failed or a stack update is running.
         """
         if result.resolved_baseline is None:  # Nothing was compared.
             return self._diff_unread(result, stored)
@@ -145,7 +156,10 @@ class SnapshotDiffer:
         earlier: DeploySnapshot | None,
         origins: OriginFinder,
     ) -> ComparedRead | ResourceScanResult:
-        """Compare a read with the snapshot. If that needs another read, which fails, return its result."""
+        """Compare a read with the snapshot, after reading the resource again if `needs_rescan` says so.
+
+        If that second read fails, its plain result is returned in place of a `ComparedRead`.
+        """
         comparison = ReadComparison(result, expected, self.scanner, self.findings, origins)
         if comparison.needs_rescan():
             rescanned = self.scanner.scan_resource(expected.record)
@@ -175,7 +189,10 @@ class SnapshotDiffer:
         return verify_code(self.scanner, [diff.result for diff in diffs], checks, watched_functions)
 
     def _watches_code(self, result: ResourceScanResult, snapshot: ResourceSnapshot | None) -> bool:
-        """Return whether the snapshot has the live code's hash, or shows a change that counts as drift."""
+        """Return whether the snapshot can reveal a change to a Lambda function's code.
+
+        It can if it has the hash of the live code, or if a changed hash is already reported as drift.
+        """
         is_reported = any(item.path == (CODE_HASH,) for item in result.differences)
         if is_reported and self.scanner.policy.undeclared == "drift":
             return True
@@ -186,7 +203,11 @@ class SnapshotDiffer:
     def _finish(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
     ) -> ResourceDiff:
-        """Check the open findings, and complete `snapshot`, which `diff` built to succeed `stored`."""
+        """Set aside what an unfinished or failed stack update explains, and check the open findings.
+
+        `stored` is the last scan's snapshot. `snapshot` is the next snapshot as `diff` built it, and is
+        returned with the remaining fields filled in.
+        """
         if snapshot and result.resolved_baseline:
             pending = self._follow_pending(result, stored, OriginFinder(self._rater))
             result = pending.separate_edits(result, self.now)
@@ -213,7 +234,7 @@ class SnapshotDiffer:
     def _exclude_failure_effects(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None
     ) -> tuple[ResourceScanResult, FailureSnapshot | None]:
-        """Return the result without what a failed deploy left, and the record of that for the next scan."""
+        """Remove the differences that a failed stack update left, and return a record for the next scan."""
         if not identify_failure(self.scanner.state, result.record):
             return result, None
         failure_filter = FailureFilter(
@@ -234,7 +255,11 @@ class SnapshotDiffer:
     def _complete_snapshot(
         self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[PropertyPath]
     ) -> ResourceSnapshot:
-        """Record the code check and, outside a deploy, the ended acceptances and the values without drift."""
+        """Add the code check, the acceptances that no longer apply, and the hashes of drift-free values.
+
+        The last two are skipped during a stack update, when the live values are in flux. `retained_paths` are
+        those of the findings that stay open although the comparison no longer reports them.
+        """
         state = self.scanner.state
         snapshot = forget_values(snapshot, retained_paths, result.record)
         if result.code_check:
@@ -271,11 +296,15 @@ class SnapshotDiffer:
         return SideEffectFilter(self.scanner, self.findings, self._rater, self.history, self.events, self.now)
 
     def _is_changing(self, result: ResourceScanResult) -> bool:
-        """Return whether a deploy is running, or AWS is still applying one in express mode."""
+        """Return whether a stack update is running, or AWS is still applying an express-mode update."""
         return self.scanner.state.is_deploying or is_stabilizing(result, self.scanner)
 
     def _is_deployed_as_declared(self, record: ResourceState) -> bool:
-        """Return whether the template was applied to a resource. A failed deletion does not change that."""
+        """Return whether the stack's current template is known to have been applied to a resource.
+
+        That is not known during a stack update or after a failed update. A failed stack deletion brings no
+        new template, so it usually leaves no doubt.
+        """
         if operation := self.scanner.state.failed_operation:
             return not operation.is_update and record.logical_id not in operation.uncertain
         return self.scanner.state.is_stable
@@ -283,8 +312,9 @@ class SnapshotDiffer:
     def _diff_unread(self, result: ResourceScanResult, stored: ResourceSnapshot | None) -> ResourceDiff:
         """Handle a resource that was not read. It keeps its snapshot unless it is certainly deleted.
 
-        "Not found" is inconclusive if we may have the wrong form of the id. If an earlier scan read the
-        resource by that id, the form is right, so scan it again as verified.
+        "Not found" does not prove a deletion if the API may expect another form of the id than we have. But
+        if an earlier scan read the resource by that id, the form is right. The resource is then scanned again
+        with its id marked as verified, so that the deletion is reported.
         """
         record = result.record
         outcome = result.resource.outcome
@@ -303,7 +333,10 @@ class SnapshotDiffer:
 def _build_next_snapshot(
     expected: ExpectedValues, compared: ComparedRead, separated: SeparatedSideEffects
 ) -> ResourceSnapshot:
-    """Return the snapshot with the new hashes, and with the values of the confirmed side effects."""
+    """Return the snapshot to store, with this scan's hashes and undeclared values.
+
+    A value that a stack update changed indirectly becomes expected once CloudTrail has confirmed that.
+    """
     undeclared_values = compared.undeclared.update_undeclared_values()
     for item in separated.confirmed:
         undeclared_values = replace_undeclared_value(
@@ -343,7 +376,7 @@ def _run_step(
     result: ResourceScanResult,
     stored: ResourceSnapshot | None,
 ) -> ResourceDiff:
-    """Limit an internal error to its resource, which keeps its stored snapshot."""
+    """Run a step for one resource, so that a bug in it fails only that resource and keeps its snapshot."""
     try:
         return step(result, stored)
     except DriftwardenError:  # For example, KMS failed, which concerns the whole snapshot.

@@ -1,7 +1,11 @@
-"""Decides which values to expect of a resource, from its stored snapshot and any deploy since then.
+"""Decides which values to expect of a resource, from its stored snapshot and any stack update since then.
 
-Terms:
-    read format: The version of the way a property is read, which an upgrade of Driftwarden can change.
+A stored snapshot can be out of date for legitimate reasons, and comparing with it as it is would report false
+drift. For example, a stack update replaces a queue. The new queue need not have the old queue's undeclared
+values, so its live values become the expected values, unless one is critical.
+
+The same goes for an update in place (`deploys/deploy_change.py`), and for an upgrade of Driftwarden that
+returns a property in another shape. A version number, the property's *read format*, reveals such an upgrade.
 """
 
 from __future__ import annotations
@@ -37,10 +41,12 @@ class ExpectedValues:
 
     Attributes:
         snapshot: The stored snapshot, or an empty one for a new or replaced resource.
-        deploy: The current deploy and its undeclared values. It supersedes `snapshot.deployment`.
-        record: The resource's expected state, corrected for absorbed edits and stack tags.
-        is_corrected: Whether that correction changed the state that the first scan used.
-        still_open_paths: The paths of earlier findings that would stay open without a comparison.
+        deploy: The resource's latest stack update, with the undeclared values to expect. Use it in place of
+            `snapshot.deployment`, which may be older.
+        record: The resource's declared state, with two corrections: edits that cdkd recorded as expected are
+            undone, and stack tags that the resource has lost are added.
+        is_corrected: Whether those corrections changed `record`, so that the resource must be compared again.
+        still_open_paths: The paths of earlier findings that stay open if their expected value is unknown.
         encoder: Converts the resource's values to their stored form, in which secrets are hashed.
     """
 
@@ -54,7 +60,13 @@ class ExpectedValues:
 
 @dataclass(frozen=True)
 class ExpectedValuesBuilder:
-    """Works on one resource. `findings` has those of earlier scans. `now` is ISO 8601, UTC."""
+    """Builds the `ExpectedValues` of one resource.
+
+    Attributes:
+        findings: The findings that earlier scans left open. Their live values must not become expected.
+        origins: Decides whether a stack update explains a changed value.
+        now: The time of this scan (ISO 8601, UTC).
+    """
 
     scanner: ResourceScanner
     findings: OpenFindingChecker
@@ -78,7 +90,7 @@ class ExpectedValuesBuilder:
         deploy = adoption.filter_watched(deploy, snapshot.deployment, replaced=earlier)
         still_open_paths = self.findings.list_still_open_paths(result)
 
-        # Where cdkd absorbed an edit, expect the earlier value, unless an operator accepted the edit.
+        # Where cdkd recorded an edit as expected, use the earlier value, unless someone accepted the edit.
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deploy.absorbed_paths if not overlaps(path, accepted)]
         restored_record = restore_absorbed(deploy, absorbed, result, encoder)
@@ -99,7 +111,10 @@ class ExpectedValuesBuilder:
         encoder: ValueEncoder,
         adoption: AdoptionFilter,
     ) -> tuple[ResourceSnapshot, DeploySnapshot]:
-        """Return the snapshot to continue with, and the resource's current deploy."""
+        """Return the snapshot to continue with, and the expected values after the latest stack update.
+
+        A new or replaced resource starts with an empty snapshot.
+        """
         record = encoder.record
         origin = self.scanner.state.origin
         if stored is None or stored.deployment is None:

@@ -1,12 +1,15 @@
-"""Adopts what a new release reads for the first time, so that an upgrade causes no alert.
+"""Keeps an upgrade of Driftwarden from alerting about old values that the new release is the first to read.
 
-Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is no
-news, so the first scan that can list them adopts it. A later change or a second trigger is a finding.
-`find_origin` decides, and a high value has a signal only within `_MAX_WAIT` of the upgrade.
+Suppose that a release starts to list a repository's triggers. A trigger that someone added last year is not a
+new edit, so the first scan that can list triggers *adopts* it: the snapshot stores its hash, and it is not
+reported while it stays the same. A later change, or a second trigger, is a finding.
 
-A name is new if the type's `read_formats` has it and the snapshot does not. A resource without a snapshot has
-no new names. This module is about what the comparison with the template reports, and `values/adoption.py`
-about what only the snapshot compares.
+A critical value is never adopted (see `origin.py`). A high-severity value is adopted only if it is read
+within `_MAX_WAIT` of the first attempt, because someone could have added it while the read was denied.
+
+A property or child collection is new if the type's `read_formats` lists it and the snapshot does not, so
+nothing is new for a resource without a snapshot. This module filters what the comparison with the template
+reports. `values/adoption.py` does the same for the values that only the snapshot compares.
 """
 
 from __future__ import annotations
@@ -31,12 +34,15 @@ from driftwarden.scan.snapshots.storage.document import AdoptedValue
 from driftwarden.scan.snapshots.values.correct_values import sort_lists
 
 _MAX_WAIT: Final = timedelta(days=2)
-"""Allows for a fleet's daily full scan. While a read is denied for longer, anyone may have added a value."""
+"""Long enough for a fleet's daily full scan. After that, a high-severity value may well be a recent edit."""
 
 
 @dataclass(frozen=True)
 class NewReadAdopter:
-    """Works on one stack. `findings` has those of earlier scans."""
+    """Makes the existing values that this release reads for the first time the expected values.
+
+    `findings` has the findings of earlier scans, whose values never become expected this way.
+    """
 
     rater: DifferenceRater
     origins: OriginFinder
@@ -45,7 +51,11 @@ class NewReadAdopter:
     def adopt(
         self, compared: ComparedRead, expected: ExpectedValues, now: str
     ) -> tuple[ComparedRead, ExpectedValues]:
-        """Remove the adopted values from the result, and record them in the snapshot."""
+        """Remove the newly readable values from the differences, and store their hashes in the snapshot.
+
+        Values that an earlier scan stored this way are removed too, as long as they are unchanged. New
+        properties that could not be read are noted, so that a later scan still treats them as new.
+        """
         result = compared.result
         snapshot = expected.snapshot
         new_names = set(snapshot.unread_names)
@@ -97,7 +107,7 @@ class NewReadAdopter:
     def _create_entry(
         self, result: ResourceScanResult, item: Difference, expected: ExpectedValues, *, is_overdue: bool
     ) -> AdoptedValue | None:
-        """Return the entry that adopts a difference, or None if it must be reported."""
+        """Return the snapshot entry that makes a difference expected, or None if it must be reported."""
         if not _is_undeclared(item):
             return None
         signal = DeploySignal.NEWLY_READ
@@ -114,7 +124,10 @@ class NewReadAdopter:
 
 
 def _is_undeclared(item: Difference) -> bool:
-    """Return whether a difference is a value or child that the comparison with the template found added."""
+    """Return whether a difference is an unsuppressed value or child that the template does not declare.
+
+    Differences that were found by comparing with the snapshot do not count.
+    """
     is_added = (
         item.kind in (Kind.UNDECLARED, Kind.ADDITION) and item.expected_from is not ExpectedFrom.SNAPSHOT
     )

@@ -1,19 +1,22 @@
-"""Decides whether a deploy set a changed value, or someone edited it. No other module decides that.
+"""Decides whether a stack update set a changed value, or someone edited it. No other module decides that.
 
-A caller supplies the `DeploySignal` that it found, and `find_origin` applies one rule:
+This is the value's *origin*. A wrong answer either raises a false alert or makes an edit the expected value,
+so all callers share one policy. A caller passes the indication that it found of a stack update (a
+`DeploySignal`), and `find_origin` weighs it:
 
-1. Proof explains any value.
-2. Without proof, a deploy never explains the value of an open finding, or a critical value.
-3. Any other value that a deploy may have set is adopted: later scans expect it.
+1. Proof that a stack update left exactly this value explains any value.
+2. Without proof, a stack update never explains a critical value, or a value that has an open finding.
+3. Any other value that a stack update probably set is *adopted*: later scans expect it, and nobody is
+   alerted.
 
-The same rule applies to a value that AWS may have filled in, or that a scan reads for the first time. A value
-is critical if its built-in severity or a `[[severity]]` entry says so.
+For example, a stack update changes one field of a bucket's `AccessRules`, and a field that the template omits
+has changed too. The signal is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted,
+unless it makes the bucket public.
 
-For example, a deploy changes one field of a bucket's `AccessRules`, and an omitted field has changed too. The
-signal is `PROPERTY_CHANGED`, which is only an assumption. So the new value is adopted, unless it makes the
-bucket public.
+The same policy applies to a value that AWS may have filled in, or that a scan reads for the first time. A
+value is critical if its built-in severity or a `[[severity]]` entry says so.
 
-`explain` prints the reason. To see who supplied its signal, search for the name of the enumeration member.
+`driftwarden explain` prints the reason. To see which code supplied a signal, search for the member's name.
 """
 
 from __future__ import annotations
@@ -30,13 +33,13 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 
 class Strength(Enum):
-    """What a signal says about a value.
+    """How strongly a `DeploySignal` indicates that a stack update, and not an edit, set a value.
 
     Attributes:
-        PROOF: A deploy left exactly this value.
-        ASSUMPTION: A deploy can have set it, and usually has.
-        DOUBT: A failed deploy may have left it, or someone may have edited it.
-        NONE: No deploy can have set it.
+        PROOF: A stack update left exactly this value.
+        ASSUMPTION: A stack update can have set the value, and usually has.
+        DOUBT: A failed stack update may have left the value, or someone may have edited it.
+        NONE: Nothing indicates a stack update, so the value is an edit.
     """
 
     PROOF = auto()
@@ -46,7 +49,11 @@ class Strength(Enum):
 
 
 class DeploySignal(Enum):
-    """What a scan knows about the deploy behind a changed value. Snapshots store the names of the members."""
+    """An indication that a stack update or AWS, and not an edit, is behind a changed value.
+
+    Each member has a strength, and a description that `driftwarden explain` prints. Snapshots store the names
+    of the members, so do not rename them.
+    """
 
     CORRECT_BEFORE = Strength.PROOF, "The last scan before the deploy found this value correct"
     STACK_EVENT = Strength.PROOF, "A stack event shows that CloudFormation deployed this value"
@@ -80,7 +87,7 @@ class DeploySignal(Enum):
 
 
 class OriginKind(Enum):
-    """Where a value comes from. One of UNKNOWN origin is reported as not compared."""
+    """What set a changed value. If that is UNKNOWN, the value is reported as not compared, not as drift."""
 
     DEPLOY = auto()
     EDIT = auto()
@@ -88,7 +95,7 @@ class OriginKind(Enum):
 
 
 class Origin(NamedTuple):
-    """A decision, and its reason as a sentence that contains no value."""
+    """Whether a stack update or an edit set a value, and why we think so. `reason` quotes no value."""
 
     kind: OriginKind
     reason: str
@@ -103,8 +110,9 @@ class ChangedValue:
     """A live value that is not the expected one.
 
     Attributes:
-        is_critical: Rates it. This is called only if the decision depends on it.
-        is_reported: Whether an open finding reports it.
+        is_critical: Returns whether the value's severity is critical. It is called only if the decision
+            depends on it.
+        is_reported: Whether an open finding already reports the value.
     """
 
     is_critical: Callable[[], bool]
@@ -116,7 +124,10 @@ EXPECTED_VALUE: Final = ChangedValue(is_critical=lambda: False)
 
 
 def find_origin(change: ChangedValue, signal: DeploySignal) -> Origin:
-    """Return where a changed value comes from."""
+    """Return whether a stack update or an edit set a changed value, given the caller's `signal`.
+
+    Only proof can attribute a critical value, or a value with an open finding, to a stack update.
+    """
     reason = signal.description
     if signal.strength is Strength.PROOF:
         return Origin(OriginKind.DEPLOY, f"{reason}.")
@@ -134,10 +145,11 @@ def find_origin(change: ChangedValue, signal: DeploySignal) -> Origin:
 
 
 class OriginFinder:
-    """Applies `find_origin` to the differences of one resource, and keeps the decisions for `explain`.
+    """Decides whether stack updates explain a resource's differences, and keeps the reasons for `explain`.
 
     Attributes:
-        origins: By redacted path. A value without any signal is an ordinary edit, and has no entry.
+        origins: The decisions so far, by redacted path. A value with no indication of a stack update is an
+            ordinary edit, which needs no explanation and has no entry.
     """
 
     def __init__(self, rater: DifferenceRater) -> None:
@@ -152,7 +164,11 @@ class OriginFinder:
         *,
         is_reported: bool = False,
     ) -> Origin:
-        """Return the origin of one value. If it has several `differences`, the most severe one counts."""
+        """Decide whether a stack update or an edit set one value, and record the decision.
+
+        The value can have several `differences`, and is critical if any of them is. `is_reported` says
+        whether it already has an open finding.
+        """
         origin = self.predict(result, differences, signal, is_reported=is_reported)
         if signal is not DeploySignal.NONE:
             self.origins |= {result.mask_path(item): origin for item in differences}
@@ -166,7 +182,7 @@ class OriginFinder:
         *,
         is_reported: bool,
     ) -> Origin:
-        """Return what `find` would, for a signal that is not confirmed. The decision is not kept."""
+        """Return what `find` would decide, without recording it. Use it before `signal` is confirmed."""
 
         def is_critical() -> bool:
             if signal is DeploySignal.FIRST_READ:

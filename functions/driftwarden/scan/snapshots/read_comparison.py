@@ -1,4 +1,12 @@
-"""Adds to a resource's result the changes that only its snapshot from earlier scans can show."""
+"""Adds to a resource's result the changes that only its snapshot from earlier scans can show.
+
+The comparison with the template cannot judge a value that the template omits, or whose declared value is
+unknown. For example, a function's environment variable comes from a `NoEcho` parameter, so any live value
+matches the template. The snapshot has a hash of the earlier value, and so reveals that Alice changed it.
+
+This module runs the three such comparisons for one read: of unknown values (`hidden/changes.py`), of
+undeclared values (`values/undeclared_comparison.py`), and of other stacks' policies (`hidden/policies.py`).
+"""
 
 from __future__ import annotations
 
@@ -33,8 +41,9 @@ class ComparedRead:
     """A result with the changes since the snapshot, and the inputs for the next snapshot.
 
     Attributes:
-        unresolved: The hashes of hidden values to store.
-        foreign_policies: The hashes of other stacks' policies to store.
+        unresolved: The hashes to store for values whose declared value is unknown, as with a `NoEcho`
+            parameter.
+        foreign_policies: The hashes to store for the policies that other stacks attach to the resource.
     """
 
     result: ResourceScanResult
@@ -44,7 +53,10 @@ class ComparedRead:
 
 
 class ReadComparison:
-    """Compares one read, `result`, with what the snapshot expects. `findings` has those of earlier scans."""
+    """Compares one read of a resource, `result`, with the values that its snapshot expects.
+
+    `findings` has the findings that earlier scans left open.
+    """
 
     def __init__(
         self,
@@ -79,16 +91,21 @@ class ReadComparison:
         )
 
     def needs_rescan(self) -> bool:
-        """Return whether the result may be outdated, or was compared with the wrong expected values."""
+        """Return whether the resource must be read and compared again before its result can be trusted.
+
+        That is so if a batch response, which may be stale, would decide something, or if the first comparison
+        used expected values that the snapshot corrects.
+        """
         result = self._result
         deploy = self._expected.deploy
-        # An outdated batch response must neither report a change nor end an operator's acceptance of one.
+        # A batch response may be stale, so it must neither report a change nor cancel an acceptance.
         if result.used_prefetch:
             acceptances = list_acceptances(self._scanner.state, result)
             has_acceptance = any(item.id not in deploy.ended_acceptances for item in acceptances)
             if has_acceptance or any(self._undeclared.iter_changes()):
                 return True
-        # AWS may have introduced a differing field after the capture. A rescan knows the capture's date.
+        # A differing field may be one that AWS introduced after cdkd recorded the resource's values.
+        # The first comparison did not know how old those values are, but a rescan does.
         has_older_schema = deploy.schema_date < get_schema_date()
         if has_older_schema and any(
             item.expected_from is ExpectedFrom.CAPTURE for item in result.differences
@@ -97,10 +114,10 @@ class ReadComparison:
         return self._expected.is_corrected
 
     def compare(self, earlier: DeploySnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
-        """Compare the hidden values, the undeclared values, and the policies of other stacks.
+        """Compare the unknown values, the undeclared values, and the policies of other stacks.
 
         Args:
-            earlier: The deploy as the last scan stored it, if any.
+            earlier: The resource's values as the last scan stored them, if any. Only `explain` uses them.
             now: The time of this scan (ISO 8601, UTC).
             saves_snapshots: Whether the caller stores the new hashes.
         """
@@ -134,7 +151,10 @@ class ReadComparison:
         return replace(result, resource=resource, differences=(*result.differences, *hidden.differences))
 
     def _add_undeclared_changes(self, result: ResourceScanResult) -> ResourceScanResult:
-        """Mark absorbed edits, and add the changes since the snapshot that the scan does not report yet."""
+        """Add the undeclared values that changed since the snapshot, unless they are already reported.
+
+        Existing differences first get what the snapshot knows about them (see `mark_absorbed`).
+        """
         deploy = self._expected.deploy
         encoder = self._expected.encoder
         since = self._expected.snapshot.first_read_at
@@ -162,7 +182,7 @@ class ReadComparison:
         )
 
     def _is_set_by_running_deploy(self, item: Difference, *, is_reported: bool) -> bool:
-        """Return whether a deploy changes a watched field for a while, as a rolling update does."""
+        """Return whether a running stack update explains a change, as during a rolling update."""
         state = self._scanner.state
         watched = self._result.watched
         if state.is_stable or state.failed_operation or watched is None:
@@ -179,6 +199,6 @@ class ReadComparison:
         """Add the explanations of how undeclared values were compared, if the scanner records them."""
         if not (self._scanner.records_decisions and earlier and earlier.undeclared_values):
             return result
-        # After a deploy, the current snapshot has parts of this read, so only the earlier one counts.
+        # After a stack update, the new snapshot has values from this read, which would match themselves.
         decisions = self._undeclared.iter_decisions(earlier.undeclared_values)
         return replace(result, decisions=(*result.decisions, *decisions))

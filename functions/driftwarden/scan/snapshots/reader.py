@@ -1,4 +1,9 @@
-"""Read-only use of the scanners' snapshots, for the CLI and the approval gate."""
+"""Lets the CLI and the approval gate compare with the snapshots of scheduled scans, without changing them.
+
+For example, a scheduled scan alerts that Alice changed a timeout that the template omits. When Bob then runs
+`driftwarden drift`, he should see the same finding, and that needs the stored snapshot. Only scheduled scans
+write snapshots (`store.py`), so Bob's scan never changes what later scans expect.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ NOT_CHECKED = (
 
 
 class _ParsedObjects:
-    """The last snapshot and history. A revert reads both for each resource, and they rarely change."""
+    """Caches the last parsed snapshot and finding history, which a revert reads again for each resource."""
 
     def __init__(self) -> None:
         self.parse_snapshot = lru_cache(maxsize=1)(StackSnapshot.parse)
@@ -60,7 +65,8 @@ class SnapshotReader:
         warn: Called with a message if a snapshot or its key is unavailable. `NOT_CHECKED` is a message of its
             own, so that a command can print it once for all stacks.
         key_clients: Clients for decrypting the HMAC key.
-        open_events: Opens the event history that tells the side effects of a deploy from edits.
+        open_events: Opens CloudTrail's event history, which shows whether a stack update or someone else
+            changed an undeclared value. Without it, such a change counts as drift.
     """
 
     bucket: ReportBucket
@@ -76,7 +82,8 @@ class SnapshotReader:
 
         Returns:
             The results in order, with the changes since the snapshot and the findings that stay open.
-            `warn` is called if there is no usable snapshot. One of a newer version also blocks removals.
+            `warn` is called if there is no usable snapshot. If a newer Driftwarden wrote the snapshot, each
+            result also gets a `removal_blocker`, so that a revert removes nothing.
 
         Raises:
             PublishError: s3:GetObject failed.

@@ -1,8 +1,12 @@
-"""Keeps the side effects of a deploy from being reported as drift.
+"""Keeps the values that a stack update changed indirectly, its *side effects*, from being reported as drift.
 
-An example of a side effect is a Glue job's `MaxCapacity`, which follows its number of workers.
-`SideEffectChecker` searches CloudTrail for other writers. Events arrive late, so a side effect is first
-pending. It is confirmed if a scan after `EVENT_HISTORY_LAG` still finds no other writer.
+For example, a stack update raises a Glue job's number of workers, and AWS raises the undeclared `MaxCapacity`
+to match. That looks just like an edit, so `SideEffectChecker` searches CloudTrail for anyone else who may
+have changed the job.
+
+CloudTrail delivers events late, so an empty search is not final. The change is first only suppressed
+(*pending*). If a scan after `EVENT_HISTORY_LAG` still finds nobody, the change is *confirmed* as a side
+effect, and becomes the expected value.
 """
 
 from __future__ import annotations
@@ -36,11 +40,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class SeparatedSideEffects:
-    """A result in which side effects do not count as drift.
+    """A result in which the values that a stack update changed indirectly do not count as drift.
 
     Attributes:
-        pending: The side effects that are suppressed in `result`, for a later scan to check again.
-        confirmed: Those that were removed from `result`. Their values are expected from now on.
+        pending: The changes that are only suppressed in `result`, because CloudTrail may still deliver an
+            event that shows an edit. A later scan checks them again.
+        confirmed: The changes that were removed from `result`. Their values are expected from now on.
     """
 
     result: ResourceScanResult
@@ -50,7 +55,10 @@ class SeparatedSideEffects:
 
 @dataclass(frozen=True)
 class SideEffectFilter:
-    """Filters the results of one CloudFormation stack. `history` is its finding history."""
+    """Separates edits from the values that an update of one CloudFormation stack changed indirectly.
+
+    `history` is the stack's finding history, `events` is CloudTrail's, and `now` is ISO 8601, UTC.
+    """
 
     scanner: ResourceScanner
     findings: OpenFindingChecker
@@ -68,14 +76,16 @@ class SideEffectFilter:
         *,
         was_deployed: bool,
     ) -> SeparatedSideEffects:
-        """Suppress the pending side effects of a resource, or remove them once they are confirmed.
+        """Suppress a stack update's indirect changes, or remove them once CloudTrail has had time to log.
+
+        If CloudTrail shows that someone else may have changed the resource, all changes stay drift.
 
         Args:
             result: The resource's result, with the changes since its snapshot.
-            stored: The side effects that an earlier scan left pending.
+            stored: The changes that an earlier scan suppressed, for this scan to check again.
             encoder: Converts the resource's values to their stored form.
-            origins: Decides which values a deploy can explain.
-            was_deployed: Whether the stack was deployed since the snapshot was stored.
+            origins: Decides which values a stack update can explain.
+            was_deployed: Whether the stack was updated since the snapshot was stored.
         """
         open_paths = self.findings.list_open_paths(result)
         changes = [item for item in result.differences if item in result.snapshot_changes]
@@ -87,7 +97,7 @@ class SideEffectFilter:
             is_known = stored is not None and record_open_finding(item.path, item, encoder) in stored.changes
             if not (is_known or was_deployed) or not self._may_be_derived(result, item):
                 continue
-            # Ask as if CloudTrail showed no other writer. It is searched only if that would be enough.
+            # Search CloudTrail only if finding no other principal there would explain the change.
             is_reported = not is_known and overlaps(item.path, open_paths)
             origin = origins.predict(result, [item], DeploySignal.NO_OTHER_WRITER, is_reported=is_reported)
             if origin.is_deploy and is_known:
@@ -112,7 +122,10 @@ class SideEffectFilter:
         return SeparatedSideEffects(_suppress_until(result, found, recheck_at), pending=effects)
 
     def _may_be_derived(self, result: ResourceScanResult, change: Difference) -> bool:
-        """Return whether AWS can derive such a change. It derives no code, secret or weaker protection."""
+        """Return whether AWS could have made this change on its own, as a result of a stack update.
+
+        We never assume that for a function's code, for a secret, or for a weakened protection.
+        """
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False
         field = result.watched and result.watched.fields.get(str(change.path[0]))

@@ -1,6 +1,11 @@
-"""The scanner's use of a stack's snapshot: load it, compare with it, and save the next one.
+"""Loads a stack's snapshot for a scheduled scan, compares the scan with it, and saves the next snapshot.
 
-If neither the snapshot nor its backup is usable, the values are read again under a new id.
+A failure of S3 or KMS must neither stop the scan nor make an edit the expected value. For example, if KMS
+denies the snapshot's key, the scan still reports its differences from the template and keeps earlier findings
+open. It warns that undeclared values were not compared, and leaves the stored snapshot as it is.
+
+If the snapshot and its backup are both missing or corrupt, a new snapshot records the current values. It gets
+a new id, which tells later scans that the earlier values were lost.
 """
 
 from __future__ import annotations
@@ -64,9 +69,9 @@ class SnapshotStore:
         unsaved: The open findings that the previous scan could not save in the history.
 
     Attributes:
-        problem: Why the snapshot could not be compared, or a corrupt one not be copied, or "".
-        notices: About the objects that `report_integrity` copied.
-        ends: How findings of the history ended, by key. Set by `compare`.
+        problem: Why the snapshot could not be compared, or why a corrupt snapshot could not be copied, or "".
+        notices: One notice for each unusable object that `report_integrity` copied for later inspection.
+        ends: How each earlier finding that this scan closes was closed, by finding key. Set by `compare`.
     """
 
     def __init__(
@@ -107,7 +112,8 @@ class SnapshotStore:
     ) -> Sequence[ResourceScanResult]:
         """Compare a stack's scan results with its snapshot and history, and prepare the snapshot for `save`.
 
-        With `events`, the side effects of a deploy are told from edits.
+        `events` is CloudTrail's event history. Without it, an undeclared value that a stack update changed
+        indirectly counts as drift.
 
         Returns:
             The results in order, with the changes since the snapshot and the findings that stay open. If S3
@@ -156,7 +162,8 @@ class SnapshotStore:
 
         stored = follow_resources(loaded.resources, state)
         if any(_is_read_anew(result, stored, state) for result in results):
-            # No difference shows the values that are stored now, but they can have a copy of any secret.
+            # The values that we are about to store may contain a copy of any secret of the stack, so
+            # resolve all secrets first, to let the redactor recognize them.
             for record in state.records.values():
                 scanner.resolver.resolve_all(record, state)
         checker = self._create_checker(scanner, self._list_earlier_findings(scanner.state.ref), snapshot_id)
@@ -172,7 +179,7 @@ class SnapshotStore:
         diffs = differ.diff_all(results, stored)
         secrets = hashes.update(loaded.secrets, results, lambda: self._key.plaintext)
         if has_failed(self.get_history(state.ref), SNAPSHOT):
-            # A scan that needs no key must not end the problem while KMS still denies it.
+            # Try the key even if this scan needs none, or the problem would clear while KMS still denies it.
             _ = self._key.plaintext_if_available
 
         next_snapshot = StackSnapshot(
@@ -205,7 +212,11 @@ class SnapshotStore:
     def _drop_ended(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
     ) -> ResourceScanResult:
-        """Without a comparison, drop the acceptances that ended, or that predate an open finding."""
+        """Mark the acceptances that no longer apply, in a scan that could not compare with the snapshot.
+
+        Those are the acceptances that the snapshot lists as void, if it was loaded, and those that are older
+        than an open finding at their path. That finding could not have opened if the acceptance had applied.
+        """
         name = result.record.logical_id
         ended: set[str] = set()
         old = self._objects.loaded_or_empty.resources.get(name)
@@ -262,7 +273,9 @@ class SnapshotStore:
         return True
 
     def save_new_key(self) -> None:
-        """Add a key that this scan generated to the stored snapshot, so that the next can check its hashes.
+        """Store only a newly generated HMAC key, so that the next scan can verify this scan's hashes.
+
+        The rest of the stored snapshot stays as it was loaded.
 
         Raises:
             PublishError: An S3 request failed.
@@ -273,7 +286,11 @@ class SnapshotStore:
             self._is_saved = True
 
     def check_hashes(self, history: FindingHistory) -> FindingHistory:
-        """Return the history after this scan, so that no failure hides an edit (see `key_changes.py`)."""
+        """Return the history to store, corrected for scans that could not use the snapshot's HMAC key.
+
+        Without that key, a second edit of a masked value could go unnoticed (see
+        `open_findings/key_changes.py`).
+        """
         before = self.get_history(history.ref)
         if self._key.is_new and not self._is_saved:
             return restore_hashes(before, history)

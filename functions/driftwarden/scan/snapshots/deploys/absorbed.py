@@ -1,10 +1,11 @@
-"""Reports the edits that cdkd's capture has absorbed.
+"""Keeps reporting an edit after cdkd has recorded the edited value as expected.
 
-cdkd captures the live values at each deploy, with any edit that is live then. `deploy_change.py` finds
-those paths, and keeps their earlier values in the snapshot. A scan compares with the earlier values.
+At each stack update, cdkd records the live values in its state file (its *capture*), including any edit that
+is live then. We call such an edit *absorbed*. For example, someone changes an undeclared timeout from 30 to
+60, and an unrelated stack update follows. The capture now has 60, so a comparison with it finds no drift.
 
-For example, someone changes an undeclared timeout from 30 to 60, and an unrelated deploy follows. cdkd's
-capture now has 60. The snapshot still has 30, so 60 is reported.
+`deploy_change.py` finds those paths, and keeps their earlier values in the snapshot. This module puts the 30
+back into an in-memory copy of the capture, so that 60 is reported.
 """
 
 from __future__ import annotations
@@ -29,10 +30,11 @@ def restore_absorbed(
     result: ResourceScanResult,
     encoder: ValueEncoder,
 ) -> ResourceState:
-    """Return the resource's state as it would be if cdkd had captured no edit at these paths.
+    """Return the resource's state as if cdkd had not recorded the edited values at `paths` as expected.
 
-    Each path gets the snapshot's value. If that equals the template's, it gets the template's own form, with
-    any dynamic references. `template_paths` tells the comparison to allow undeclared fields there.
+    Each path gets the snapshot's earlier value. If that equals the template's value, it gets the template's
+    own form, with any dynamic references. The returned `template_paths` tell the comparison to allow
+    undeclared fields there, because a template lacks the fields that AWS fills in.
     """
     record = encoder.record
     capture = record.cdkd_capture
@@ -70,10 +72,11 @@ def mark_absorbed(
     first_read_at: str,
     encoder: ValueEncoder,
 ) -> Difference:
-    """Return a difference with what earlier scans know about it.
+    """Annotate a difference whose live value cdkd may have recorded as expected.
 
-    A template mismatch at one of the `open_paths` was drift before cdkd captured it. At an absorbed path, the
-    expected value comes from the snapshot, which was first taken at `first_read_at`.
+    If cdkd's recorded value differs from the template at one of the `open_paths`, an earlier scan reported it
+    as drift, so it gets `seen_as_drift`. If the snapshot overrides cdkd's value at the path, the difference
+    says that its expected value comes from the snapshot, which was first taken at `first_read_at`.
     """
     if item.kind is Kind.TEMPLATE_MISMATCH:
         item = replace(item, seen_as_drift=overlaps(item.path, open_paths))

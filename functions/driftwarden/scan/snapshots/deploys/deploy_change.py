@@ -1,11 +1,10 @@
-"""Carries a resource's undeclared values across a deploy.
+"""Decides which undeclared values to expect after a stack update, so that the update covers up no edit.
 
-Suppose that someone changes a queue's undeclared `MaximumMessageSize`, and a deploy then changes only its
-`DelaySeconds`. The read after the deploy has the edited size. No change to the template explains that
-difference between the two reads, so the earlier size stays expected.
+Suppose that someone changes a queue's undeclared `MaximumMessageSize`, and a stack update then changes only
+its `DelaySeconds`. The read after the update has the edited size. No change to the template explains why the
+size differs between the two reads, so the earlier size stays expected and the edit is reported.
 
-The rule: trust the new read only where the deploy explains it, and keep the values of open findings out of
-it.
+In short: trust the new read only where the update explains it, and never expect the value of an open finding.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ class _CorrectedValues(NamedTuple):
 
 @dataclass(frozen=True)
 class DeployChange:
-    """The stored and the current deploy of the resource `encoder.record`."""
+    """Compares the resource `encoder.record` before (`old`) and after (`new`) a stack update."""
 
     open_findings: Sequence[OpenFinding]
     old: DeploySnapshot
@@ -50,12 +49,12 @@ class DeployChange:
     def apply(
         self, result: ResourceScanResult, context: ComparisonContext, origins: OriginFinder
     ) -> DeploySnapshot:
-        """Return the new deploy, with the earlier values that the deploy does not explain.
+        """Return `new`, with the earlier value wherever the stack update does not explain a change.
 
         Args:
-            result: The scan of the new deploy.
+            result: The scan of the resource after the update.
             context: The resource's stack.
-            origins: Decides which values the deploy explains.
+            origins: Decides which values the update explains.
         """
         record = self.encoder.record
         template = self._template
@@ -82,7 +81,7 @@ class DeployChange:
         reported = [item.path for item in result.differences if is_outside_capture(record, item.path)]
         corrected = self._remove_open_edits(undeclared_values, result, skipped=[*template_paths, *reported])
 
-        # 3. A scan cannot correct the capture in cdkd's state, so tell later scans where to override it.
+        # 3. A scan cannot correct cdkd's state file, so tell later scans where to override its values.
         absorbed_paths = list(earlier.in_capture)
         absorbed_paths += [path for path in corrected.corrected_paths if not is_outside_capture(record, path)]
 
@@ -152,7 +151,7 @@ class DeployChange:
         return TemplateChange(self.encoder.record.resource_type, self.old, self.new)
 
     def _get_earlier(self, path: PropertyPath) -> Any:
-        """Return the snapshot's value. It lacks one that was exactly as declared."""
+        """Return the value before the update, or the template's value if the snapshot omits it."""
         earlier = get_element(self.encoder.record.resource_type, self.old.undeclared_values, path)
         if earlier is ABSENT:
             return self._get_declared(path)

@@ -1,14 +1,16 @@
-"""Tells edits from what a failed deploy left.
+"""Tells edits from the differences that a failed stack update left behind.
 
 Suppose that an update raises a queue's timeout from 45 to 90, and fails before it reaches the queue. The
-template says 90, but the queue's last event and the snapshot show that 45 is no edit, and that 60 is one.
-Without either of them, a difference is reported as not compared (a gap) unless it is critical.
+template now says 90. But the queue's last stack event or its snapshot shows that a live 45 is just the old
+value, whereas a live 60 is an edit. If neither is available, a difference is reported as not compared, unless
+it is critical or already has an open finding.
 
-The first scan after the failure records each difference with its signal, in a `FailureSnapshot`. The deploy
-has ended by then, so any other difference in a later scan is an edit, unless it was pending.
+The first scan after the failure records each difference, and what explains it, in a `FailureSnapshot`. The
+update has stopped by then, so a new difference in a later scan is an edit, unless AWS had yet to apply that
+change or the value could not be read before.
 
-For CloudFormation, `failure_signals.py` finds the signal. cdkd names the properties that its failed update
-may have changed (see `scan/resource/unsettled.py`).
+For CloudFormation, `failure_signals.py` looks for the explanation. cdkd itself names the properties that its
+failed update may have changed (see `scan/resource/unsettled.py`).
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ _UNCERTAIN: Final = (
 
 
 def identify_failure(state: StackState, record: ResourceState) -> str:
-    """Return the revision of the failed deploy that affects a resource, or "" if there is none."""
+    """Return an id of the failed stack operation that affects a resource, or "" if there is none."""
     if state.failed_operation:
         return state.failed_operation.revision
     if record.unsettled:
@@ -53,14 +55,21 @@ def identify_failure(state: StackState, record: ResourceState) -> str:
 
 
 def select_snapshot(stored: ResourceSnapshot, failure_revision: str) -> ResourceSnapshot:
-    """Return the snapshot to compare with. One of a failed update is used only until the next operation."""
+    """Return the snapshot to compare with, given the id of the stack's current failure, or "".
+
+    Values that were stored after a failed update apply only while that failure is the latest operation. After
+    that, the snapshot from before the failure applies again.
+    """
     if stored.failure and stored.failure.revision == failure_revision:
         return stored
     return get_last_deployed(stored)
 
 
 def get_last_deployed(stored: ResourceSnapshot) -> ResourceSnapshot:
-    """Return the snapshot from before an unfinished update, with what scans have found correct since."""
+    """Return the snapshot from before a failed update, or `stored` itself if it keeps no such snapshot.
+
+    The result has the latest hashes of drift-free values, and the latest record of the failure.
+    """
     if not (stored.failure and stored.failure.last_deployed):
         return stored
     failure = stored.failure.model_copy(update={"last_deployed": None})
@@ -77,11 +86,11 @@ def exclude_failure_effects(scanner: ResourceScanner, result: ResourceScanResult
 
 @dataclass(frozen=True, kw_only=True)
 class FailureFilter:
-    """Filters the differences of one resource that a failed deploy affects.
+    """Separates one resource's edits from the differences that a failed stack operation left.
 
     Attributes:
         scanner: The scanner of the stack. A resource with differences is read again, at most twice.
-        result: An unevaluated result.
+        result: The resource's result, before ignore rules and acceptances are applied.
         stored: The resource's snapshot from earlier scans.
         open_paths: The paths of the resource's open findings.
     """
@@ -94,7 +103,11 @@ class FailureFilter:
     hasher: SecretHasher = lambda _: None
 
     def apply(self) -> ResourceScanResult:
-        """Return the result without the differences that the failed deploy explains, or may explain."""
+        """Return the result without the differences that the failed operation explains.
+
+        A difference that it only may explain becomes a value that was not compared. For cdkd, such a
+        difference stays for now, and is listed in `unsettled_paths`.
+        """
         origins = OriginFinder(self.rater)
         result = self.result
         explained = []
@@ -113,7 +126,7 @@ class FailureFilter:
         result = replace(result, origins=tuple(decisions), is_failure_checked=True)
         if self.scanner.state.failed_operation:
             return _remove_differences(result, explained, uncertain)
-        # A revert or an acceptance needs cdkd's uncertain values, so a later step turns them into gaps.
+        # A revert or an acceptance needs these differences, so only a later step lists them as not compared.
         return replace(result, unsettled_paths=tuple(item.path for item in uncertain))
 
     def build_snapshot(self) -> FailureSnapshot | None:
@@ -138,9 +151,10 @@ class FailureFilter:
         )
 
     def _list_displaced(self, earlier: FailureSnapshot, current: list[FailureValue]) -> list[FailureValue]:
-        """List the explained values that an edit has replaced, or that were not read, and that can return.
+        """List the values that the failure explained earlier, and that are now overwritten or unreadable.
 
-        A value that has become as declared is forgotten. Putting it back is an edit.
+        They are remembered, so that undoing a later edit, which brings such a value back, is not a new
+        finding. A value is forgotten once it matches the template, because going back to it would be an edit.
         """
         keys = [(value.path, value.hash) for value in current]
         differing = [value.path for value in current]
@@ -154,7 +168,7 @@ class FailureFilter:
 
     @cached_property
     def _signals(self) -> list[tuple[Difference, DeploySignal]]:
-        """The signal for each difference about which no earlier step has decided."""
+        """Each difference that no earlier step has decided, with the indication that the failure left it."""
         undecided = [item for item in self.result.differences if not (item.suppression or item.is_unverified)]
         return [(item, self._find_signal(item)) for item in undecided]
 
@@ -172,10 +186,10 @@ class FailureFilter:
         return signal
 
     def _find_recorded(self, item: Difference) -> DeploySignal | None:
-        """Return the signal that an earlier scan found for the same value.
+        """Return the `DeploySignal` that an earlier scan stored for the same path and live value, or None.
 
-        An edit stays one after another failure. An explanation ends there, because that operation can have
-        replaced the value before someone put it back.
+        After another failed operation, only a verdict of "edit" still applies. An earlier explanation does
+        not, because the new operation may have replaced the value before someone put it back.
         """
         if self._earlier is None:
             return None
@@ -245,7 +259,7 @@ class FailureFilter:
 
     @cached_property
     def _encoder(self) -> ValueEncoder | None:
-        """None for a deleted resource."""
+        """The encoder for the resource's values, or None if the resource is deleted."""
         if self.result.resolved_baseline is None:
             return None
         return ValueEncoder(self.result.record, self.result.resolved_baseline, self.hasher)
@@ -260,14 +274,14 @@ def _get_live_value(item: Difference) -> object:
 
 
 def _parse_signal(value: FailureValue) -> DeploySignal:
-    """A later release can store a name that this one does not know."""
+    """Return a stored `DeploySignal`. An unknown name, from a later release, counts as a case of doubt."""
     return DeploySignal.__members__.get(value.evidence, DeploySignal.FAILED_DEPLOY)
 
 
 def _remove_differences(
     result: ResourceScanResult, explained: Sequence[Difference], uncertain: Sequence[Difference]
 ) -> ResourceScanResult:
-    """Return the result without these differences, and with a gap for each uncertain one."""
+    """Remove the `explained` and `uncertain` differences, and list the uncertain ones as not compared."""
     edits = tuple(item for item in result.differences if item not in explained and item not in uncertain)
     gaps = [Gap(path=result.mask_path(item), reason=_UNCERTAIN) for item in uncertain]
     resource = replace(result.resource, gaps=(*result.resource.gaps, *gaps))

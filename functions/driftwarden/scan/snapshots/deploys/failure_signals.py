@@ -1,10 +1,12 @@
-"""Finds the signal that a failed CloudFormation operation left a value.
+"""Looks for an indication (a `DeploySignal`) that a failed CloudFormation operation left a live value.
 
-There are two kinds of signals. The snapshot shows the values from before the operation. The stack's events
-record versions of a resource's properties: as last deployed, and as the failed write tried to set them.
+After a failure, the template no longer says what was deployed, so two other records are used. The snapshot
+shows the values from before the operation. The stack's events show up to two *versions* of a resource's
+properties: as last deployed, and as the failed update tried to set them.
 
-For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 has proof, and 90 has no
-signal. If neither the snapshot nor the events show the earlier value, 90 is in doubt.
+For example, an update of a timeout from 30 to 60 fails. A live 30 or 60 matches one of those records, so it
+is not drift. A live 90 matches none, so it is an edit. If neither the snapshot nor the events show the
+earlier value, 90 could be that value, and remains in doubt.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
 
 @dataclass(frozen=True)
 class FailureSignalFinder:
-    """Works on the differences of one resource. `snapshot` is from before the operation."""
+    """Checks whether a failed operation explains a resource's differences. `snapshot` predates it."""
 
     scanner: ResourceScanner
     operation: FailedOperation
@@ -37,7 +39,7 @@ class FailureSignalFinder:
     snapshot: ResourceSnapshot | None
 
     def find(self, item: Difference) -> DeploySignal:
-        """Return the strongest signal that the operation left a live value."""
+        """Return the strongest indication that the failed operation, and not an edit, left a live value."""
         is_deleted_resource = not item.path
         if is_deleted_resource:
             return self._find_for_deletion()
@@ -74,7 +76,10 @@ class FailureSignalFinder:
         return DeploySignal.NONE
 
     def _may_have_other_id(self) -> bool:
-        """Return whether the id comes from properties that the failed operation may not have applied."""
+        """Return whether a resource may only seem deleted, because we looked for it under the wrong id.
+
+        That can happen if its id is built from properties that the failed operation may not have applied.
+        """
         record = self.result.record
         if not self._may_differ_from_template or record.physical_id == record.source_id:
             return False
@@ -135,7 +140,7 @@ class FailureSignalFinder:
 
     @cached_property
     def _version_scans(self) -> list[ResourceScanResult]:
-        """The comparisons with what the stack's events record. They are never reported."""
+        """The resource, compared with each set of properties in the stack's events. Never reported."""
         return [self._rescan(version) for version in self.operation.load_versions()]
 
     def _rescan(self, version: RecordedVersion) -> ResourceScanResult:
@@ -151,7 +156,10 @@ class FailureSignalFinder:
         return rescan
 
     def _matches_version(self, item: Difference, rescan: ResourceScanResult) -> bool:
-        """Return whether a recorded version was compared at a path, and has the live value."""
+        """Return whether the live value equals the properties in a stack event, which `rescan` compared.
+
+        The lack of a difference counts only if the value really was compared.
+        """
         if rescan.live is None or _has_difference(rescan, item.path):
             return False
         if item.path == (CODE_HASH,):

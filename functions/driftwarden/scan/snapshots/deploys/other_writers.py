@@ -1,7 +1,11 @@
-"""Searches CloudTrail for anyone, other than a stack's own deploys, who may have changed a resource.
+"""Searches CloudTrail for any principal, other than a stack's own updates, that may have changed a resource.
 
-`effects.since` is the last scan without the changes, `effects.seen_at` is the first scan with them, and
-`effects.operations` are the deploys in between.
+An undeclared value that changes across a stack update is attributed to the update only if nobody else could
+have changed it. For example, a Glue job's `MaxCapacity` differs after an update. If CloudTrail also shows an
+`UpdateJob` call by Alice for that job, the change is reported as drift.
+
+`effects.since` is the time of the last scan without the changes, `effects.seen_at` is that of the first scan
+with them, and `effects.operations` are the stack updates in between.
 """
 
 from __future__ import annotations
@@ -33,7 +37,7 @@ _IDENTIFIER_FIELD: Final = re.compile(
 
 
 class WriterSearch:
-    """Searches for the resources of one stack."""
+    """Searches CloudTrail for writes to one stack's resources that its own updates did not make."""
 
     def __init__(self, state: StackState, events: EventHistory) -> None:
         self._state = state
@@ -42,11 +46,14 @@ class WriterSearch:
     def has_other_writer(
         self, resource: ResourceState, changes: Sequence[Difference], effects: SideEffects, window: Window
     ) -> bool:
-        """Return whether a write that is no part of the deploys may have made one of the changes.
+        """Return whether an API call from outside the stack's updates may have made one of the changes.
 
-        A write after `effects.since` counts if it may be for the resource. AWS derives values from each
-        other, so the property does not matter. A write shortly before it may have taken effect late. That
-        counts only if it sets a changed property, and is not CloudFormation's.
+        A write after `effects.since` counts if it may be for the resource, whichever property it sets,
+        because AWS derives values from each other. A write shortly before that time may have taken effect
+        late. It counts only if it sets a changed property, and CloudFormation did not make it.
+
+        Raises:
+            EventHistoryError: CloudTrail could not be read, or has too many events in `window`.
         """
         trail_records = self._list_writes(resource.resource_type, window)
         callers = self._list_callers(effects)
@@ -64,7 +71,11 @@ class WriterSearch:
     def _may_target(
         self, trail_record: TrailRecord, resource: ResourceState, changes: Sequence[Difference]
     ) -> bool:
-        """Return whether a write is for the resource or a parent, has a related id, or names no resource."""
+        """Return whether a write may concern the resource.
+
+        It may if it names the resource, its parent or an id in the new values, or if it names no resource at
+        all.
+        """
         if not is_service_write(trail_record, resource.resource_type):
             return False
         if any(
@@ -121,10 +132,11 @@ def _get_window(operation: StackOperation) -> Window:
 
 
 def _is_part_of(trail_record: TrailRecord, operation: StackOperation, callers: set[str]) -> bool:
-    """Return whether CloudFormation made a write during this operation, and as its principal.
+    """Return whether a CloudTrail record is a write that CloudFormation made for this stack operation.
 
-    That is the stack's service role, or else the caller (CloudFormation User Guide, "CloudFormation service
-    role"). If no caller is known, any counts. Other stacks write at another time or as another principal.
+    The write must fall within the operation, and use its principal: the stack's service role, or else the
+    caller (CloudFormation User Guide, "CloudFormation service role"). If no caller is known, any principal
+    counts. This is meant to exclude other stacks, which write at another time or as another principal.
     """
     start, end = _get_window(operation)
     if not (

@@ -1,7 +1,9 @@
-"""Keeps a deploy from turning a correct value into a finding before it has updated that value.
+"""Keeps a running stack update from causing findings about the values that it has not reached yet.
 
-A new template is visible as soon as its deploy starts. If it closes port 22, the group still has the old rule
-for a while. That rule is outdated, and no edit: the last scan before the deploy recorded it as correct.
+A new template is visible as soon as its stack update starts. If it closes port 22, the security group still
+allows that port for a while, and so differs from the template. That security group rule is merely outdated.
+It is not an edit, because the last scan before the update recorded it as correct
+(`values/correct_values.py`).
 """
 
 from __future__ import annotations
@@ -34,7 +36,10 @@ _REASON: Final = "a deploy is running, and the last scan before it found this va
 def mark_outdated_values(
     result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState, origins: OriginFinder
 ) -> ResourceScanResult:
-    """Return the result with its `outdated_paths`, given the snapshot of the last scan outside a deploy."""
+    """Fill in `outdated_paths`: the differences whose live value was correct before the stack update.
+
+    `stored` has the hashes of the values that had no drift in the last scan outside a stack update.
+    """
     paths = []
     hash_property = cache(partial(_hash_property, result))
     for item in result.differences:
@@ -53,7 +58,11 @@ def find_earlier_value(
     state: StackState,
     hash_property: Callable[[str], str] | None = None,
 ) -> DeploySignal:
-    """Return proof if a live value was correct before the deploy, and the deploy has not replaced it yet."""
+    """Return `CORRECT_BEFORE` if a live value is left over from before the stack update, or else `NONE`.
+
+    The value must have had no drift before the update. It does not count if the update has since replaced the
+    resource or applied a new declaration of the property, because someone must then have put the value back.
+    """
     if not (stored and stored.deployment) or stored.correct_values is None:
         return DeploySignal.NONE
     if not was_correct(item, result, stored.correct_values, hash_property):
@@ -74,7 +83,7 @@ def find_earlier_value(
 
 
 def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
-    """Return whether the snapshot has a property's correct value, or that it was unset."""
+    """Return whether the snapshot knows a drift-free earlier value of a property, which can be "unset"."""
     return (
         stored.correct_values is not None
         and stored.correct_values.get(build_property_key(name)) != NONE_CORRECT
@@ -82,7 +91,7 @@ def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
 
 
 def omit_outdated_values(result: ResourceScanResult) -> ResourceScanResult:
-    """Return a result from during a deploy, with a gap in place of each difference in `outdated_paths`."""
+    """List each value that a running stack update has yet to change as not compared, instead of as drift."""
     kept = []
     gaps = list(result.resource.gaps)
     for item in result.differences:

@@ -1,13 +1,13 @@
-"""Follows a deploy that AWS applies after the stack operation has ended.
+"""Handles the changes that AWS applies only after their stack update has finished (*pending* changes).
 
-Suppose that a deploy upgrades a database's engine in the next maintenance window:
+Suppose that a stack update upgrades a database's engine in the next maintenance window:
 
-1. Until then, the old version is no drift (`scan/resource/pending.py`), unless it is an edit.
+1. Until then, the old version is not drift (`scan/resource/pending.py`), unless it came from an edit.
 2. The snapshot records the pending version.
 3. When AWS applies it, the default parameter group changes too. The snapshot then expects the new group.
 
 In express mode, CloudFormation does not wait for any resource (user guide, "Deploy stacks faster with express
-mode"). Most services report no pending values, so the resource's status shows that AWS is still at work.
+mode"). Most services report no pending values, so only the resource's status shows that AWS is still at work.
 """
 
 from __future__ import annotations
@@ -47,10 +47,10 @@ def is_stabilizing(result: ResourceScanResult, scanner: ResourceScanner) -> bool
 
 @dataclass(frozen=True, kw_only=True)
 class PendingDeploy:
-    """The pending changes of the resource `encoder.record`, which was read.
+    """Tracks the changes that a stack update requested for `encoder.record`, and that AWS applies later.
 
     Attributes:
-        stored: Its snapshot from the last scan.
+        stored: The resource's snapshot from the last scan.
         open_paths: The paths of its open findings.
     """
 
@@ -61,7 +61,10 @@ class PendingDeploy:
     origins: OriginFinder
 
     def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:
-        """Return the stored snapshot, which expects the values that AWS has applied since the last scan."""
+        """Return the snapshot, updated to expect the scheduled changes that AWS has applied since.
+
+        Properties that AWS derives from those changes are updated too. Returns None if there is no snapshot.
+        """
         snapshot = self.stored
         if snapshot is None:
             return None
@@ -75,7 +78,12 @@ class PendingDeploy:
         return snapshot
 
     def separate_edits(self, result: ResourceScanResult, now: str) -> ResourceScanResult:
-        """Report the edits among the pending differences, and suppress what an express deploy explains."""
+        """Tell edits from the values that differ only because AWS has not finished applying an update.
+
+        `result.pending_differences` are live values that AWS is about to replace with the expected value.
+        Those that came from an edit are reported after all. A difference is suppressed for a while if AWS is
+        still applying an express-mode update that explains it.
+        """
         edits = []
         for item in result.pending_differences:
             if not self._is_from_deploy(result, item, self._find_pending_signal(result, item)):
@@ -95,7 +103,10 @@ class PendingDeploy:
         return replace(result, differences=(*differences, *edits))
 
     def select_deployed(self, result: ResourceScanResult) -> dict[str, Any]:
-        """Return the `ResourceSnapshot.pending` values: those that a deploy set, and not a person."""
+        """Return, by property, the changes that AWS has yet to apply and that a stack update requested.
+
+        A change that a person scheduled is left out, so that it is reported once AWS applies it.
+        """
         deployed = {}
         for name, value in apply_pending_values(result).items():
             encoded = self._encode(name, value)
@@ -109,7 +120,7 @@ class PendingDeploy:
         return self.origins.find(result, [item], signal, is_reported=is_reported).is_deploy
 
     def _find_pending_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
-        """Return the signal for a live value whose pending replacement is the expected one."""
+        """Return what explains a live value that AWS is about to replace with the expected value."""
         if overlaps(item.path, self.open_paths):
             return DeploySignal.NONE
         name = str(item.path[0])
@@ -121,7 +132,10 @@ class PendingDeploy:
         return DeploySignal.NONE
 
     def _find_express_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
-        """Return the signal that a value is from before an express deploy, or a step of a creation."""
+        """Return what explains a difference while AWS is still applying an express-mode stack update.
+
+        The value can be left over from before the update, or be a temporary value of a new resource.
+        """
         if item.suppression or not is_stabilizing(result, self.scanner):
             return DeploySignal.NONE
         if item.path[0] in apply_pending_values(result):  # It is known what the resource will have.
@@ -167,7 +181,7 @@ class PendingDeploy:
         deploy = deploy.model_copy(
             update={"undeclared_values": undeclared_values, "absorbed_paths": absorbed_paths}
         )
-        # Without its hash, a hidden value is recorded again.
+        # Drop the property's hash, if it has one, so that the new live value is recorded as expected.
         unresolved = {key: item for key, item in snapshot.unresolved.items() if key != hash_value(path)}
         return snapshot.model_copy(update={"deployment": deploy, "unresolved": unresolved})
 

@@ -1,10 +1,11 @@
-"""Tells the side effects of a CloudFormation deploy from edits, using CloudTrail event history.
+"""Uses CloudTrail to tell edits from the values that a CloudFormation stack update changed indirectly.
 
 AWS derives some undeclared values from declared ones, such as a Glue job's `MaxCapacity` from its number of
-workers. A change to one is a side effect if it first appears across a deploy and nobody else wrote.
+workers. A change to such a value is a *side effect* if it first appears across a stack update, and no other
+principal wrote to the resource.
 
-The change happened between `since`, the last scan without it, and `seen_at`, the first scan with it. We
-search that window for other writers. CloudTrail delivers events late, so a later scan checks its end again.
+The change happened between `since`, the last scan without it, and `seen_at`, the first scan with it, so we
+search that period. CloudTrail delivers events late, so a later scan searches the last minutes of it again.
 """
 
 from __future__ import annotations
@@ -34,7 +35,10 @@ log = logging.getLogger(__name__)
 
 
 class SideEffectChecker:
-    """Checks the resources of one stack. `history` is its finding history."""
+    """Checks in CloudTrail whether only a stack's own updates can have changed its undeclared values.
+
+    `history` is the stack's finding history, which says when each resource was last read.
+    """
 
     def __init__(
         self, scanner: ResourceScanner, history: FindingHistory, events: EventHistory, now: str
@@ -51,13 +55,15 @@ class SideEffectChecker:
         stored: SideEffects | None,
         encoder: ValueEncoder,
     ) -> SideEffects | None:
-        """Return a resource's side effects, or None if its changes are all drift.
+        """Return the changes of a resource that stack updates caused indirectly, or None if all are drift.
+
+        They are drift if another principal may have made them, or if CloudTrail cannot be read.
 
         Args:
-            known: The possible side effects that are still as in `stored`.
-            new: Those that only the snapshot shows, and that appeared across the last deploy.
+            known: The changes that an earlier scan suppressed, and whose values are still as in `stored`.
+            new: The changes of undeclared values that first appeared across the last stack update.
             stored: What an earlier scan found.
-            encoder: The resource's encoder.
+            encoder: Converts the resource's values to their stored form.
         """
         resource = encoder.record
         changes = list(known)
@@ -86,7 +92,11 @@ class SideEffectChecker:
         return effects.model_copy(update={"changes": recorded})
 
     def _add_deploy(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
-        """Extend the window to this scan. Return None if it does not start before the last deploy."""
+        """Return the period to search, extended to this scan and with the latest stack update added.
+
+        Returns None unless the resource was read before that update started, because only such a read shows
+        that the change appeared across the update.
+        """
         state = self._state
         start = state.deploy_started_at
         if stored:

@@ -1,6 +1,10 @@
-"""Finds the values that changed across a deploy, although no change to the template explains them.
+"""Finds the undeclared values that changed across a stack update, although the template does not explain it.
 
-`old` and `new` have the undeclared values of both cdkd's capture and the scanner's read.
+For example, an update changes a function's environment variable A, and the undeclared variable B has appeared
+too. The update does not explain B, so the snapshot goes on expecting no B, and the edit is reported.
+
+A value comes either from a scan's own read, or from what cdkd recorded after the update (its *capture*). The
+two are returned separately, because later scans must be told where to override the capture (`absorbed.py`).
 """
 
 from __future__ import annotations
@@ -28,7 +32,12 @@ from driftwarden.secrets.text.references import MASK
 
 
 class EarlierValues(NamedTuple):
-    """The values from before the deploy that stay expected, by path."""
+    """The values from before a stack update that stay expected, by path.
+
+    Attributes:
+        outside_capture: The values of properties that only scans have read.
+        in_capture: The values that must override what cdkd recorded after the update.
+    """
 
     outside_capture: dict[PropertyPath, Any]
     in_capture: dict[PropertyPath, Any]
@@ -48,7 +57,10 @@ class UnexplainedValueFinder:
     origins: OriginFinder
 
     def find(self, template_paths: Sequence[PropertyPath]) -> EarlierValues:
-        """Return the values to keep. At `template_paths`, the template already overrides cdkd's capture."""
+        """Return the earlier value at each path whose change the stack update does not explain.
+
+        cdkd's recorded values at `template_paths` are skipped, because the template already overrides them.
+        """
         differing = self._list_differing()
         scanner_paths = [path for path in differing if is_outside_capture(self._record, path)]
         cdkd_paths = [path for path in differing if not is_outside_capture(self._record, path)]
@@ -109,7 +121,7 @@ class UnexplainedValueFinder:
                 yield path, expected
 
     def _is_adopted(self, path: PropertyPath) -> bool:
-        """Return the decision of `find_origin` about a value in a property whose declaration changed."""
+        """Return whether to expect the new value at a path, given that its property's declaration changed."""
         changes = [item for item in self._changes if overlaps(item.path, [path])]
         signal = DeploySignal.PROPERTY_CHANGED
         # A deploy that writes this very path can replace the value of an open finding. If it leaves that

@@ -1,4 +1,6 @@
-"""Compares hashes where a declared value is hidden, as by a NoEcho parameter.
+"""Detects edits of values that the template declares, but whose deployed value we cannot know.
 
-Start at `changes.py`.
+For example, an environment variable comes from a `NoEcho` parameter, which CloudFormation never reveals. Any
+live value matches the template, so this package compares it with a hash from an earlier scan instead. Names
+in the code call such an unknown value "hidden". Start at `changes.py`.
 """

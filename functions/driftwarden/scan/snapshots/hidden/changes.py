@@ -1,8 +1,11 @@
-"""Detects changes of a resource's hidden values, by hashing what earlier scans saw at their paths.
+"""Detects changes to a resource's unknown values, by comparing hashes of what scans read at their paths.
 
-A value is hidden if we cannot know what was deployed, for example because it comes from a NoEcho parameter.
-It matches anything in the comparison with the template. A value that depends on a reference, a lookup or an
-S3 object can become hidden at any time, so it is hashed while known.
+A declared value is unknown ("hidden" in names) if we cannot know what was deployed. For example, a function's
+`API_URL` variable comes from a `NoEcho` parameter, so it matches anything in the comparison with the
+template. When Alice changes the variable, only the hash from an earlier scan reveals it.
+
+A value that depends on a dynamic reference, a lookup or an S3 object can become unknown at any time, for
+example when a read is denied. So it is hashed even while it is known.
 
 This module selects the values, and `HashChecker` judges each of them.
 """
@@ -41,12 +44,13 @@ from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 @dataclass(frozen=True)
 class HiddenChanges:
-    """The outcome for one resource.
+    """The result of comparing one resource's unknown values, such as `NoEcho` parameters, by their hashes.
 
     Attributes:
         entries: The hashes to store, by the hash of their path.
-        hashed_paths: The paths that were compared with an earlier hash, or have one for when they return.
-        detects_edit: For each hidden value, whether the next scan will notice an edit.
+        hashed_paths: The paths that an earlier hash covers. Either it was compared, or the path is already
+            reported and the hash is kept for later.
+        detects_edit: For each unknown value, whether the next scan will notice an edit.
     """
 
     differences: list[Difference] = field(default_factory=list)
@@ -58,7 +62,7 @@ class HiddenChanges:
 def find_hidden_changes(
     result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
-    """Compare a resource's hidden values with the entries that the last scan `stored`."""
+    """Compare the live values whose declared value is unknown with the hashes that were `stored`."""
     if result.copies:
         return _compare_policy_copies(result, stored, checker)
     return _compare_values(result, stored, checker)
@@ -124,7 +128,7 @@ def _compare_values(
 
 
 def _clear_update(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
-    """Keep an uncompared hash. The value was read, so a past deploy explains no later value."""
+    """Keep a hash that was not compared, but stop a past stack update from explaining later values."""
     return entry.model_copy(update={"follows_update": False})
 
 
@@ -165,10 +169,10 @@ def _index_unknown(
 def excuse_unavailable(
     resource: ResourceResult, baseline: ResolvedBaseline, changes: HiddenChanges
 ) -> ResourceResult:
-    """Return the result in which a denied or deleted reference does not make the scan incomplete.
+    """Keep a denied or deleted dynamic reference from making the scan incomplete, if hashes cover it.
 
-    Such a value is a gap: it was not compared with the template. If hashes watch all of it, edits are
-    still noticed, so the gap is no longer marked as `fixable`.
+    Such a value is listed as not compared with the template (a `Gap`). If the snapshot has hashes for all of
+    it, edits are still noticed. The gap then loses its `fixable` flag, which is what makes a scan incomplete.
     """
 
     def is_watched(path: PropertyPath) -> bool:

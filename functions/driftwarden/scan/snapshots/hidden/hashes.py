@@ -1,11 +1,12 @@
-"""Compares one hidden value, such as that of a NoEcho parameter, with the hash that an earlier scan stored.
+"""Compares one unknown value, such as that of a `NoEcho` parameter, with the hash from an earlier scan.
 
-The first value that a scan reads is expected. Another one becomes expected only if a deploy updated the
-resource, and `find_origin` takes that as its explanation.
+The template cannot say what is correct, so the first value that a scan reads is expected. Another value
+becomes expected only if `find_origin` attributes it to a stack update, or to an upgrade that reads it in a
+new format.
 
-For example, three scans read A, B and B. The stored entry keeps the hash of A as `expected`, and has that of
-B as `last_seen`. B stays a finding even after a deploy, because it was live before. A value C that first
-appears after an update of the resource becomes expected.
+For example, three scans read A, B and B. The stored entry keeps the hash of A as `expected`, and has the hash
+of B as `last_seen`. B stays a finding even after a stack update, because it was live before the update. A
+value C that first appears after an update of the resource becomes expected, unless it is critical.
 """
 
 from __future__ import annotations
@@ -31,11 +32,13 @@ from driftwarden.secrets.text.references import MASK
 
 @dataclass(frozen=True, kw_only=True)
 class HashCheck:
-    """The outcome for one value.
+    """The result of comparing one live value with its stored hash.
 
     Attributes:
         entry: What to store in place of the earlier entry, if anything.
         difference: Set if the value is not the expected one.
+        is_hashable: False if the value is a secret and there is no HMAC key, so edits go unnoticed.
+        used_earlier_hash: Whether the value was compared, and not just recorded as expected.
     """
 
     entry: UnresolvedSnapshot | None = None
@@ -46,7 +49,10 @@ class HashCheck:
 
 @dataclass(frozen=True, kw_only=True)
 class HashChecker:
-    """Checks the hidden values of the resource `encoder.record`. `now` is ISO 8601, UTC."""
+    """Checks the values of the resource `encoder.record` whose declared value is or can become unknown.
+
+    `now` is ISO 8601, UTC.
+    """
 
     encoder: ValueEncoder
     scanner: ResourceScanner
@@ -62,7 +68,11 @@ class HashChecker:
         *,
         was_compared_with_template: bool,
     ) -> HashCheck:
-        """Compare a value with its `old` entry, or record it as the expected one."""
+        """Compare a value with its stored hash, `old`, or record it as the expected value.
+
+        It is recorded if it has no hash yet, if a stack update or an upgrade explains its change, or if it
+        `was_compared_with_template`, which is a better judge than the hash.
+        """
         if old is None:
             return self._record_as_expected(value)
         is_changed = not self._matches(old.expected, value)

@@ -1,16 +1,18 @@
-"""Watches the policies that another stack attaches, if their template has a secret or unknown part.
+"""Detects edits of a policy that another stack attaches, if its template has a secret or unknown part.
 
-Suppose that another stack gives our role a policy whose `Resource` is a NoEcho parameter. The comparison has
-checked the known parts, but reports the policy because it cannot check that one. We store a hash of the live
-policy, and suppress the difference if one of these holds:
+Suppose that another stack gives our role a policy whose `Resource` is a `NoEcho` parameter. The comparison
+has checked the known parts, but reports the policy because it cannot check the `Resource`. To avoid a
+permanent false finding, we store a hash of the live policy, and suppress the difference if one of these
+holds:
 
 - This is the first read of the policy.
 - The policy still has the stored hash.
-- The other stack was deployed since the last scan, and `find_origin` takes that as the explanation.
+- The other stack was updated since the last scan, and `find_origin` takes that as the explanation.
 
 A policy with more wildcards than its template is never suppressed.
 
-A revision identifies one deploy of the other stack. A stored entry without one marks a finding.
+A *revision* identifies one update of the other stack. An entry is stored without a revision while its policy
+is a finding, so that no later update can explain the edit.
 """
 
 from __future__ import annotations
@@ -48,9 +50,13 @@ def check_hidden_policies(
     context: ComparisonContext,
     origins: OriginFinder,
 ) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
-    """Return the result with the unchanged policies suppressed, and the entries to store."""
+    """Suppress other stacks' partly unknown policies, unless their hashes show an edit.
+
+    Returns:
+        The result with those differences suppressed, and the hashes to store, by the hash of their path.
+    """
     differences = list(result.differences)
-    # A hash outlives its policy, so that deleting the policy does not make its next document the first.
+    # Keep the hash of a deleted policy. Otherwise a recreated policy would be trusted as a first read.
     entries = {key: old for key, old in stored.items() if old.expected}
     for index, item in enumerate(differences):
         if item.is_expected or not _list_statements(item.live):
@@ -103,10 +109,11 @@ def _build_trusted_entry(
 
 
 def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
-    """Return the revision of the stack that declares the policy's known parts and all of its wildcards.
+    """Return the revision of the other stack that declares a policy, provided that no wildcard was added.
 
     Returns:
-        `_DEPLOYING` if that stack has no revision at the moment, and "" if there is no such stack.
+        `_DEPLOYING` if that stack has no revision at the moment. "" if no stack declares the policy's known
+            parts, or if the live policy has more wildcards than the declaration.
     """
     if item.is_foreign != HIDDEN_DECLARATION:
         return ""

@@ -1,7 +1,7 @@
-"""Finds the live values at the paths whose declared value is hidden from us.
+"""Finds the live values at the paths whose declared value is unknown ("hidden" in names).
 
-For example, an environment variable that comes from a NoEcho parameter is declared as UNKNOWN. This module
-pairs it with the live variable, so that `changes.py` can hash that and notice a later edit.
+For example, an environment variable that comes from a `NoEcho` parameter is declared as UNKNOWN. This module
+pairs it with the live variable, so that `changes.py` can hash the live value and notice a later edit.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ from driftwarden.secrets.text.references import MASK
 
 
 class HiddenValue(NamedTuple):
-    """The declared and the live value at a path.
+    """A declared value that is wholly or partly unknown, with the live value at its path.
+
+    For example, if `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is `["a", "b"]` and
+    `undeclared_scalars` is `["b"]`.
 
     Attributes:
-        change: Both values. The expected one contains UNKNOWN.
+        change: The declared and the live value. The declared value contains UNKNOWN.
         scalars: The live scalars in the fields that are unknown.
-        undeclared_scalars: Those that no known element of the same list declares.
-
-    If `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is both and `undeclared_scalars`
-    is "b".
+        undeclared_scalars: Those of the `scalars` that no known element of the same list declares.
     """
 
     change: Difference
@@ -59,9 +59,10 @@ def has_live_value(value: HiddenValue) -> bool:
 
 
 def is_removed(value: HiddenValue, result: ResourceScanResult) -> bool:
-    """Return whether a complete read lacks the value.
+    """Return whether a wholly unknown value is missing from AWS, although its property was read in full.
 
-    The comparison with the template accepts that, because an unknown value may be empty or `AWS::NoValue`.
+    The comparison with the template does not report that, because an unknown value may be empty or
+    `AWS::NoValue`.
     """
     change = value.change
     if contains_unknown(get_value(result.live, change.path[:1])):

@@ -1,12 +1,16 @@
 """Decides whether the findings of earlier scans are still open.
 
-`checker.py` finds each finding's resource. If the comparison no longer reports the finding,
-`decision.py` runs these steps:
+A difference can disappear although its edit is still live. For example, Alice changes a variable, and the
+next template takes that variable from a `NoEcho` parameter, which matches anything. So a finding closes only
+when a scan can tell why its difference is gone.
 
-1. Hash the sources of its expected value, to see whether a deploy changed them (`expectations.py`).
+`checker.py` finds each finding's resource. If the comparison no longer reports the finding, `decision.py`
+runs these steps:
+
+1. Hash what its expected value comes from, to see whether a stack update changed that (`expectations.py`).
 2. Find its live value, and whether that changed (`live_values.py`).
 3. Check that the comparison had a known value to compare with (`proofs.py`).
-4. If so, name how the finding ended. Otherwise it usually stays open.
+4. If so, close the finding with a reason. Otherwise it usually stays open.
 
-`evidence_builder.py` then gives each open finding what the next scan needs for these steps.
+`evidence_builder.py` then gives each open finding the hashes that the next scan needs for these steps.
 """

@@ -1,4 +1,9 @@
-"""Tells which acceptances are in force, and which have ended."""
+"""Tells which acceptances still apply, so that an old acceptance does not suppress a new edit.
+
+An acceptance suppresses one finding while it has one value. For example, Bob accepts a timeout of 60 where
+the template says 30. The acceptance stops applying for good ("ends", in names) when the timeout is 30 again,
+or when the template's declaration of it changes. If someone sets 60 again later, that is a new finding.
+"""
 
 from __future__ import annotations
 
@@ -20,10 +25,9 @@ def list_acceptances(state: StackState, result: ResourceScanResult) -> list[Acce
 
 
 def find_accepted_captures(state: StackState) -> dict[str, list[PropertyPath]]:
-    """Return the paths at which `drift --accept` wrote cdkd's capture, by logical id.
+    """Return the paths at which `drift --accept` wrote a live value into cdkd's state file, by logical id.
 
     `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
-
     """
     paths: dict[str, list[PropertyPath]] = {}
     for name, record in state.records.items():
@@ -37,7 +41,11 @@ def find_accepted_captures(state: StackState) -> dict[str, list[PropertyPath]]:
 
 
 def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
-    """Yield the ids of the acceptances whose path was redeclared, or has its expected value again."""
+    """Yield the ids of the acceptances that no longer apply to a resource.
+
+    Either the template changed at the accepted path, or the path was compared and has its expected value
+    again.
+    """
     record = result.record
     resource = result.resource
     yield from (item.id for item in state.acceptances.get(record.logical_id, ()) if item.is_redeclared)

@@ -1,7 +1,10 @@
-"""Keeps a finding open until a scan proves that it ended.
+"""Keeps a finding open until a scan can show why its difference is gone.
 
-The comparison can stop reporting a live edit, for example when the template moves the expected value into a
-NoEcho parameter. Such a finding is added to the scan's differences again, so it still counts as drift.
+The comparison can stop reporting an edit that is still live. For example, Alice changes a timeout from 30 to
+60, and the template then moves the timeout into a `NoEcho` parameter, which matches any value. Such a finding
+is *retained*: it is added to the scan's differences again, so that it still counts as drift.
+
+This module matches findings to resources and collects the results. `decision.py` decides about each finding.
 """
 
 from __future__ import annotations
@@ -42,14 +45,20 @@ _COPY_REMOVED: Final = FindingEnd(FindingState.RESOLVED, "the policy no longer h
 
 
 class CheckedResource(NamedTuple):
-    """A result with a difference for each unreported finding that stays open, and the paths of those."""
+    """A resource's result after its earlier findings were checked.
+
+    Attributes:
+        result: It has an added difference for each finding that stays open although the comparison no longer
+            reports it.
+        retained_paths: The paths of those added differences.
+    """
 
     result: ResourceScanResult
     retained_paths: list[PropertyPath]
 
 
 class ResourceLocator:
-    """Searches the resources of one stack."""
+    """Finds the resource of an earlier finding in the current stack, even under a new logical id."""
 
     def __init__(self, scanner: ResourceScanner) -> None:
         self._scanner = scanner
@@ -86,7 +95,10 @@ class ResourceLocator:
         return matches[0].logical_id
 
     def _find_lasting_child(self, finding: TrackedFinding, resource_hash: str) -> str | None:
-        """Return the resource that defines a finding's child now, if such a child outlives its resource."""
+        """Return the logical id of the resource that now defines a finding's child, or None.
+
+        This applies only to a child that stays in AWS when the resource that defines it is replaced.
+        """
         if not resource_hash:
             return None
         path = parse_path(finding.path)
@@ -129,7 +141,8 @@ class OpenFindingChecker:
         snapshot_id: Empty if the stack has no snapshot, and None if it could not be read.
 
     Attributes:
-        ends: How findings ended, by key. Complete once `check` has seen each scanned resource.
+        ends: How each finding that this scan closes was closed, by finding key. Complete once `check` has
+            seen each scanned resource.
     """
 
     def __init__(
@@ -185,7 +198,10 @@ class OpenFindingChecker:
         return overlaps(path, [parse_path(finding.path) for finding in findings if finding.path])
 
     def list_still_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
-        """List the paths of a resource's findings that would stay open without a comparison."""
+        """List the paths of the findings that stay open if their expected value is unknown.
+
+        Those are the findings whose live value was neither restored nor overwritten by a stack update.
+        """
         paths = []
         index = EntryIndex(result.record.resource_type)
         for finding in self._findings.get(result.record.logical_id, ()):
@@ -197,7 +213,10 @@ class OpenFindingChecker:
         return paths
 
     def check(self, result: ResourceScanResult) -> CheckedResource:
-        """Decide about a resource's findings, and give each difference the evidence for the next check."""
+        """Close or keep a resource's earlier findings, and attach the hashes that the next check needs.
+
+        Closures are recorded in `ends`. Each unsuppressed difference gets those hashes as its `evidence`.
+        """
         findings = self._findings.get(result.record.logical_id, ())
         result = replace(result, earlier_findings=findings)
         if result.copies:
@@ -228,7 +247,8 @@ class OpenFindingChecker:
     ) -> CheckedResource:
         result = self._evidence.omit_unread_additions(result, findings).combine_members()
         reported = self._evidence.add_to_reported(result, findings)
-        # A path that was masked for a deploy does not lead to the difference that continues its finding.
+        # A finding whose path was masked during a stack update cannot be found by that path. Skip it if a
+        # difference has already been matched to it, or it would close by mistake.
         continued = {item.evidence.previous_key for item in reported if item.evidence}
         undecided = [item for item in findings if not (item.value.deploy_mask and item.key in continued)]
         retained = self._decide_all(result, undecided)
@@ -242,7 +262,7 @@ class OpenFindingChecker:
         return [self.check(result).result for result in verified]
 
     def _decide_all(self, result: ResourceScanResult, findings: Sequence[TrackedFinding]) -> list[Difference]:
-        """Record the findings that ended, and return a difference for each unreported one that stays open."""
+        """Record the findings that close. Return a difference for each that is open but not reported."""
         if not findings:
             return []
         name = result.record.logical_id
@@ -265,7 +285,10 @@ class OpenFindingChecker:
         return retained
 
     def _end_departed(self, finding: TrackedFinding) -> FindingEnd:
-        """Return the end of a finding whose physical resource has left the stack."""
+        """Return the closure of a finding whose physical resource was removed from the stack, or replaced.
+
+        The resource may still exist, so an edited value counts as possibly still live.
+        """
         state = FindingState.REMOVED
         if finding.logical_id in self._scanner.state.records:
             state = FindingState.REPLACED

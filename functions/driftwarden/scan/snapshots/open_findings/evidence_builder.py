@@ -1,10 +1,12 @@
-"""Gives each difference its `Evidence`: what a later scan needs to prove that the finding ended.
+"""Gives each difference its `Evidence`: the hashes that a later scan needs to decide whether it was fixed.
 
-The evidence also names the finding of the history that the difference continues, so that it keeps its age and
-does not alert again.
+Evidence has two sides. The *expectation* has hashes of where the expected value came from, such as the
+template. The *observation* has a keyed hash of the live value. For example, Alice changes a password, which
+reports show only as a mask. The keyed hash still tells the next scan whether it sees the same edit or a
+second edit.
 
-Evidence has two sides. The expectation has hashes of where the expected value came from. The observation has
-a keyed hash of the live value, which recognizes it even while it is masked.
+The evidence also names the earlier finding that the difference continues, so that the finding keeps its age
+and does not alert again.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ class _PreviousFinding(NamedTuple):
 
 @dataclass(frozen=True)
 class EvidenceBuilder:
-    """Builds the evidence for the differences of one stack."""
+    """Attaches to one stack's differences the hashes by which later scans recognize them."""
 
     scanner: ResourceScanner
     hasher: SecretHasher
@@ -67,7 +69,10 @@ class EvidenceBuilder:
     def add_to_reported(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> list[Difference]:
-        """Return a resource's differences, with evidence for those that are not suppressed."""
+        """Return a resource's differences, each with `evidence` for the next scan unless it is suppressed.
+
+        `findings` are the resource's earlier findings, which the differences may continue.
+        """
         moved = find_moved_findings(result, findings, self.hasher)
         findings = [finding for finding in findings if finding not in moved.values()]
         # A mask can be added to a path or removed from it, so a finding is also looked up by its hash.
@@ -89,10 +94,11 @@ class EvidenceBuilder:
     def omit_unread_additions(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> ResourceScanResult:
-        """Return the result without the known additions whose details could not be read.
+        """Drop the already reported unmanaged children whose details could not be read in this scan.
 
-        Such a read shows nothing new, unless the listing itself has changed. The failure is a gap, so the
-        finding stays open, or suppressed, with its earlier value.
+        Without its details, such a child would look as if it had changed. It is kept only if its entry in the
+        listing did change. The failed read is reported as not compared, so the finding stays open, or
+        suppressed, with its earlier value.
         """
         known = {finding.path: finding.evidence.observation or Observation() for finding in findings}
 
@@ -252,9 +258,10 @@ class EvidenceBuilder:
     def _find_regrouped(
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> TrackedFinding | None:
-        """Return the finding of the same edit, if one reports a list and the other an element of it.
+        """Return the earlier finding of the same edit, if one reports a whole list and the other an element.
 
-        That happens when a key becomes a secret or stops being one. Such a list is reported as a whole.
+        A list is reported as a whole while one of its keys is a secret, so this happens when a key becomes a
+        secret or stops being one.
         """
         if item.parent is None or format_path(item.parent.path) not in unclaimed:
             return self._find_element_finding(result, item, unclaimed)
@@ -295,7 +302,10 @@ class EvidenceBuilder:
 
 
 def build_deploy_mask(live: Any, live_hash: str) -> DeployMask:
-    """Return what identifies a live value, given its result of `hash_live_value`."""
+    """Return what lets a later scan recognize a value that is masked during a stack update.
+
+    That is its keyed hash from `hash_live_value`, and the number of texts in it as a fallback.
+    """
     return DeployMask(hash=live_hash, size=len(list(iter_texts(live))))
 
 
@@ -323,7 +333,10 @@ def _claim_masked_path(
 
 
 def _completes(seen: Observation, finding: TrackedFinding | None) -> bool:
-    """Return whether an addition is listed as before, when its details could not be read."""
+    """Return whether an unmanaged child is listed as in the last scan, which could not read its details.
+
+    Details that appear now are then not a new edit.
+    """
     if finding is None or finding.evidence.observation is None:
         return False
     earlier = finding.evidence.observation
@@ -348,7 +361,10 @@ def _recall_expected(seen: Observation, live_value: Any) -> Any:
 
 
 def _hide_values(seen: Observation) -> Observation:
-    """Drop what reveals the earlier values. The template may have moved them into a NoEcho parameter."""
+    """Remove the expected value and the unkeyed hashes from an observation whose value is now a secret.
+
+    For example, the template may have moved the value into a `NoEcho` parameter.
+    """
     if seen.expected is not None:
         seen = replace(seen, expected=MASK)
     if seen.parts:

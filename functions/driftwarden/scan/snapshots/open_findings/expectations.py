@@ -1,11 +1,13 @@
-"""Records where a finding's expected value came from, so that a later scan can tell why it ended.
+"""Records where a finding's expected value came from, so that a later scan can tell why its drift is gone.
 
-An expectation is a set of hashes, one for each source of the expected value. A finding stores one. When its
-difference disappears, the scan builds another and compares the two. For example, a timeout was edited from 30
-to 60. If all hashes are the same, 30 is still expected, so the edit was undone. If `declared` differs, the
-template changed, and may now say 60.
+An *expectation* is a set of hashes: of the template, of the values that cdkd recorded, and of whatever else
+can supply the expected value. Each finding stores an expectation. When its difference disappears, the scan
+builds another and compares the two.
 
-An attachment is another resource that adds to one of this resource's lists, as a policy does for a role.
+For example, a timeout was edited from 30 to 60. If all hashes are the same, 30 is still expected, so the edit
+was undone. If `declared` differs, the template changed, and may now say 60.
+
+An *attachment* is another resource that adds to one of this resource's lists, as a policy does for a role.
 """
 
 from __future__ import annotations
@@ -31,7 +33,10 @@ from driftwarden.state.acceptances import hash_scope
 
 
 class ExpectationBuilder:
-    """Builds the expectations of one stack. `snapshot_id` is empty if no snapshot was compared."""
+    """Hashes the template and whatever else supplies the expected values of one stack.
+
+    `snapshot_id` is empty if no snapshot was compared.
+    """
 
     def __init__(self, scanner: ResourceScanner, snapshot_id: str) -> None:
         self._scanner = scanner
@@ -43,7 +48,10 @@ class ExpectationBuilder:
         self._expectations: dict[Expectation, Expectation] = {}
 
     def build(self, result: ResourceScanResult, path: PropertyPath) -> Expectation:
-        """Return the expectation at a redacted path. The path is empty for a deleted resource."""
+        """Return the hashes of all that determines the expected value at a redacted path.
+
+        The path is empty for a deleted resource.
+        """
         record = self._records[result.record.logical_id]
         stamp, deploy = self._identify_deploy(record)
         template, capture = self._get_hashers(record)

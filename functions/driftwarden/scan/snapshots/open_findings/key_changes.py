@@ -1,7 +1,11 @@
-"""Keeps a failure of the snapshot or its key from hiding the second edit of a masked value.
+"""Keeps a second edit of a masked value from going unnoticed while the snapshot or its HMAC key is unusable.
 
-Two secrets look the same when they are masked, so only their keyed hashes tell them apart. A scan that cannot
-compare those takes the value for unchanged. Both functions get the history before and after such a scan.
+Two secrets look the same when they are masked, so only their keyed hashes tell them apart. For example, Alice
+edits a password, which opens a finding. Bob edits it again while KMS denies the key. That scan cannot compare
+the hashes, so it takes the value for unchanged.
+
+The functions here correct the finding history, so that Bob's edit is reported once the key works again. Both
+get the history from before and after a scan.
 """
 
 from dataclasses import replace
@@ -14,9 +18,10 @@ from driftwarden.scan.snapshots.open_findings.live_values import get_stored_hash
 
 
 def restore_hashes(before: FindingHistory, after: FindingHistory) -> FindingHistory:
-    """Return `after` with the earlier hashes, if its scan used a new key that it could not store.
+    """Return `after` with the findings' earlier hashes, for a scan whose new HMAC key was not stored.
 
-    For example, a denied snapshot looks like a missing one. Once it is readable, its own key is used again.
+    For example, a snapshot whose read is denied looks like a missing snapshot, so the scan generates a key.
+    Once the snapshot is readable, its own key is used again, and only the earlier hashes can be compared.
     """
     earlier = _find_rehashed(before, after)
     findings = []
@@ -31,9 +36,10 @@ def restore_hashes(before: FindingHistory, after: FindingHistory) -> FindingHist
 
 
 def repeat_unchecked_values(before: FindingHistory, after: FindingHistory) -> FindingHistory:
-    """Return `after` with a new revision for each masked value that a lasting failure left without a hash.
+    """Return `after` with a new revision for each masked value that has no comparable earlier hash.
 
-    Call it for a scan that could use the snapshot again. Nothing shows whether such a value was replaced.
+    Call it when a scan can use the snapshot again after a lasting failure. Nothing shows whether such a value
+    was edited in the meantime, so it is reported again, marked as a possible repeat.
     """
     rehashed = _find_rehashed(before, after)
     findings = []
@@ -46,7 +52,11 @@ def repeat_unchecked_values(before: FindingHistory, after: FindingHistory) -> Fi
 
 
 def _find_rehashed(before: FindingHistory, after: FindingHistory) -> dict[str, TrackedFinding]:
-    """Return the earlier form of each open finding that has a hash of another key, and no new revision."""
+    """Return the open findings that seem unchanged, but whose old and new hashes cannot be compared.
+
+    The old hash is missing, or was made with another key. The result maps finding keys to the earlier
+    findings.
+    """
     by_revision = {(old.revisions.id, old.revisions.number): old for old in before.open_findings}
     earlier = {}
     for finding in after.open_findings:

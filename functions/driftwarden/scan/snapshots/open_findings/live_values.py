@@ -1,9 +1,11 @@
 """Finds the live value at a finding's path, and tells whether it changed since the finding was reported.
 
-A finding stores two fingerprints of its value. The unkeyed hash is of the real value, and needs the
-snapshot's key. The hash is of the value as a report shows it, so it says nothing about a masked one.
+A finding stores two hashes of its value. The keyed hash is of the real value, and needs the snapshot's HMAC
+key. The unkeyed hash is of the value as a report shows it, so it says nothing about a masked value. For
+example, either hash shows that a timeout is still 60, but only the keyed hash shows that a password is the
+same.
 
-A path can be masked too: `Tags.***` can stand for any tag, and only the hash tells which.
+A path can be masked too: `Tags.***` can stand for any tag, and only the keyed hash tells which.
 """
 
 from __future__ import annotations
@@ -122,7 +124,10 @@ def check_live_value(
 def _compare_shown_value(
     result: ResourceScanResult, finding: TrackedFinding, path: PropertyPath, value: Any, *, hash_differs: bool
 ) -> LiveValue:
-    """Compare a value that no hash identified with the finding's, in the form that a report shows."""
+    """Compare a live value with the finding's value in redacted form, after no keyed hash matched.
+
+    `hash_differs` says that the keyed hash was usable, so its mismatch shows a change even of a masked value.
+    """
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
     if MASK not in str(shown) and hash_shown_value(shown) == (finding.revisions.current or finding).live_hash:
         return LiveValue(path, value, is_changed=False)
@@ -165,7 +170,7 @@ def read_live_value(
 
 
 def _is_unread(result: ResourceScanResult, path: PropertyPath) -> bool:
-    """Return whether a gap hides the live value, and not only the expected one."""
+    """Return whether the live value at a path was not read. An unknown expected value does not count."""
     expected_gaps = []
     if result.resolved_baseline:
         expected_gaps = [(gap.path, gap.reason) for gap in result.resolved_baseline.gaps]
@@ -192,10 +197,13 @@ def _read_child(result: ResourceScanResult, path: PropertyPath) -> Any:
 def get_enclosing_value(
     resource_type: str, root: Any, path: PropertyPath, index: EntryIndex | None = None
 ) -> Any:
-    """Return the value or element at a path, or else the text or unkeyed list that the path leads into.
+    """Return the value or list element at a path.
+
+    If the path leads into a value that has no addressable parts, such as a text or a list without keys, that
+    whole value is returned.
 
     Returns:
-        ABSENT if there is none, and UNKNOWN if an element with an unknown key could be the one.
+        ABSENT if there is no such value, and UNKNOWN if it could be an element whose key is unknown.
     """
     if find_compound_at(resource_type, path):
         return get_element(resource_type, root, path)

@@ -1,7 +1,9 @@
-"""Recognizes an added child that was pending in the last scan, although its path has changed since.
+"""Keeps one finding for an unmanaged child whose path changes when someone confirms it.
 
-A subscription is `Subscriptions.PendingConfirmation` until someone confirms it, and then has its id. Several
-pending ones are numbered, so the paths of the others can change too.
+For example, someone adds an email subscription to an SNS topic. Its path is
+`Subscriptions.PendingConfirmation` until the recipient confirms it, and then has the subscription's id. That
+would close one finding and open another, so the child is recognized by the fields that stay the same. Several
+unconfirmed (*pending*) subscriptions are numbered, so the paths of the others can change too.
 """
 
 from __future__ import annotations
@@ -20,7 +22,10 @@ from driftwarden.secrets.text.references import MASK
 
 
 def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: SecretHasher) -> str:
-    """Hash the fields that a confirmation keeps. Return "" if they have a secret and there is no key."""
+    """Hash the fields of a child that stay the same when it is confirmed, as a subscription's endpoint does.
+
+    Returns "" if they contain a secret and there is no HMAC key.
+    """
     names = addition.collection.lasting_fields
     values = [addition.listed.get(name) for name in names]
     if keyed_hash := hash_live_value(hasher, result.record, (addition.collection.name,), values):
@@ -38,7 +43,7 @@ def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: 
 def find_moved_findings(
     result: ResourceScanResult, findings: Sequence[TrackedFinding], hasher: SecretHasher
 ) -> dict[PropertyPath, TrackedFinding]:
-    """Return the findings of pending children that have another path now, by that path."""
+    """Return the findings of children that awaited confirmation and have a new path now, by that path."""
     pending = {
         seen.pending_hash: finding
         for finding in findings

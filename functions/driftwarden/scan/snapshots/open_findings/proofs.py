@@ -1,11 +1,11 @@
 """Tells whether a comparison that reports no difference had a known value to compare with.
 
-"No difference" does not always mean that an edit was undone. If the template now takes the value from a
-NoEcho parameter, any live value matches.
+"No difference" does not always mean that an edit was undone. For example, Alice changes a timeout from 30 to
+60. If the template then takes the timeout from a `NoEcho` parameter, any live value matches. If the snapshot
+is lost, a new snapshot may expect 60. In both cases, her finding must stay open.
 
-Terms:
-    expectation: Hashes of the sources of the expected value. Equal hashes mean the same expected value.
-    hidden: A declared value that is unknown or masked.
+An *expectation* is a set of hashes of where the expected value came from (`expectations.py`), so equal hashes
+mean the same expected value. In names, a declared value is "hidden" if it is unknown or masked.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ class UnreportedFinding:
     """An open finding that a scan of its resource no longer reports. Contains secrets.
 
     Attributes:
-        before: Its expectation in the last scan that showed it.
-        now: Its expectation in this scan.
+        before: Hashes of where the expected value came from, in the last scan that showed the finding.
+        now: The same hashes in this scan.
     """
 
     finding: TrackedFinding
@@ -59,14 +59,15 @@ class UnreportedFinding:
 
     @property
     def is_renumbered(self) -> bool:
-        """Whether the comparison reports the entry of a masked path, but with another number or mask."""
+        """Whether the same entry is still reported, but its masked path has another number or mask now."""
         paths = (item.path for item in self.result.differences if not item.suppression)
         return MASK in self.finding.path and self.live.path in paths
 
     def has_outlasted_deploy(self, hasher: SecretHasher) -> bool:
-        """Return whether a deploy left an edit of an undeclared field, whose earlier value is lost.
+        """Return whether an edit of an undeclared field is still live after a stack update changed its list.
 
-        If the snapshot has the earlier value, the comparison reports the field again.
+        This matters only if the snapshot with the field's earlier value was lost. Otherwise the comparison
+        reports the field again by itself.
         """
         seen = self.finding.evidence.observation
         baseline = self.result.resolved_baseline
@@ -80,17 +81,18 @@ class UnreportedFinding:
         return has_undeclared_edit(set(seen.fields), encode(self.live.value), encode(declared))
 
     def is_explained(self) -> bool:
-        """Return whether a known expected value, a default or a comparison rule explains the live value.
+        """Return whether the comparison passed the live value for a good reason, so the finding can close.
 
-        An unknown value matches anything and a new read matches itself, so neither explains anything.
+        A known expected value, a default or a comparison rule is such a reason. An unknown value matches
+        anything, and a newly recorded value matches itself, so neither is. The first case that applies
+        decides:
 
-        The first case that applies decides:
-
-        1. A hash from the same snapshot as before was compared: yes.
+        1. The value was compared with a hash from the same snapshot as before: yes.
         2. The hash of the template's code is known: yes if the live code has it.
-        3. The declared value is hidden, or was not compared: no.
-        4. Otherwise yes, if the expected value is the same as before, or is declared, or is implied. An
-           undeclared value must not owe its match to another resource's hidden value.
+        3. The declared value is unknown or masked, or was not compared: no.
+        4. Otherwise yes, if the expected value is the same as before, is declared, or is implied, as a
+           default is. But an undeclared value must not match merely because another resource attaches an
+           unknown value.
         """
         path = self.live.path
         check = self.result.code_check
@@ -165,7 +167,11 @@ class UnreportedFinding:
         return is_off and (was_declared or not self.finding.evidence.from_snapshot)
 
     def _relies_on_hidden_attachment(self) -> bool:
-        """Return whether the value is a difference without the stack's resources that have unknown values."""
+        """Return whether the value matches only because another resource attaches an unknown value.
+
+        For example, a policy resource with a `NoEcho` name could be any of a role's inline policies. To find
+        out, the resource is scanned again without such resources.
+        """
         scanner = self.scanner
         record = self.result.record
         if self.live.value is ABSENT or not self.now.attachments:

@@ -1,7 +1,8 @@
-"""Reads and writes the two S3 objects of a stack's snapshot.
+"""Reads and writes the two S3 objects of a stack's snapshot: the primary object and its backup.
 
-A snapshot is the only record of the values it holds, so it has a backup that replaces it if it is lost or
-corrupt.
+A snapshot is the only record of the values that it holds. Suppose that Alice edits an undeclared timeout, and
+the snapshot is deleted before the next scan. A new snapshot would store her value as expected. So the backup
+is used whenever the primary object is missing or corrupt.
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""The stored format of a stack snapshot."""
+"""The stored format of a snapshot, which is what one scan of a stack remembers for the next.
+
+A `StackSnapshot` has a `ResourceSnapshot` for each logical id. For example, that of a queue has the
+undeclared `MaximumMessageSize` in `deployment.undeclared_values`, and a hash of the declared `DelaySeconds`
+in `deployment.declarations`.
+
+Field names become JSON keys, and unknown keys are ignored, so renaming a field silently loses its data. In
+these names, "deploy" and "deployment" mean a stack update. cdkd's *capture* is the set of live values that
+cdkd records in its state file after each update.
+"""
 
 import hashlib
 import json
@@ -25,12 +34,12 @@ SecretHashList: TypeAlias = Annotated[
 
 
 class DeployStamp(LenientModel):
-    """Identifies the last deploy of a resource. A scan compares two stamps to see whether there was another.
+    """Identifies the last stack update of a resource. Two stamps show whether there was another in between.
 
     Attributes:
-        state_etag: Changes with each deploy of the stack.
-        identity: Hash of the physical id and the create-only properties. It changes on replacement.
-        revision: Changes when a deploy updates the resource.
+        state_etag: Changes with each update of the stack, even if that leaves this resource alone.
+        identity: A hash that changes when the resource is replaced (see `identify_resource`).
+        revision: Changes when a stack update changes this resource.
         deployed_at: When CloudFormation last updated the resource. Empty for cdkd.
         declarations: Hash of each declared top-level property.
     """
@@ -42,7 +51,10 @@ class DeployStamp(LenientModel):
     declarations: dict[str, str]
 
     def may_be_updated_since(self, before: "DeployStamp") -> bool:
-        """Return whether a deploy may have written the resource. cdkd can do that without a new revision."""
+        """Return whether a stack update may have written the resource since the stamp `before`.
+
+        cdkd records no time per resource, so any change to its state file counts.
+        """
         return (self.deployed_at or self.state_etag) != (before.deployed_at or before.state_etag)
 
     def is_updated_since(self, before: "DeployStamp") -> bool:
@@ -51,19 +63,22 @@ class DeployStamp(LenientModel):
 
 
 class DeploySnapshot(DeployStamp):
-    """A stamp, with the details for a comparison with the resource after its next deploy.
+    """What to expect of a resource since its last stack update, and hashes of the template of that update.
 
     Attributes:
-        parts: Hash of each part of a declared property (see `values/deploy_snapshots.py`), by the hash of its
-            path.
+        parts: Hash of each part of a declared property that can change alone, such as one environment
+            variable, by the hash of its path (see `values/deploy_snapshots.py`).
         declared_fields: How often the template sets each field (see `values/template_change.py`).
-        undeclared_values: The trusted values after the deploy (see `values/undeclared_values.py`).
-        read_by: `cdkd` if the state has a capture, or else `scanner`.
-        schema_date: The date of the bundled schemas when the values were read.
-        read_formats: The type's format numbers at that time (see `ResourceType`).
-        baseline_names: The declared properties that the baseline contained.
-        absorbed_paths: Where cdkd's capture differs from `undeclared_values` without a template change.
-        ended_acceptances: Ids of the acceptances that ended. No rollback or repeated edit revives them.
+        undeclared_values: The expected values that the template omits (see `values/undeclared_values.py`).
+        read_by: `cdkd` if cdkd recorded the resource's live values (its capture), or else `scanner`.
+        schema_date: The date of the bundled resource schemas when the values were read. A field that AWS
+            introduced later may appear without an edit.
+        read_formats: The version of the way each property was read at that time (see `ResourceType`).
+        baseline_names: The declared properties that had an expected value. cdkd's capture can lack some.
+        absorbed_paths: Where `undeclared_values` overrides cdkd's capture, usually because cdkd recorded an
+            edit.
+        ended_acceptances: Ids of the acceptances that no longer apply. No rollback or repeated edit revives
+            them.
     """
 
     parts: dict[str, str] = Field(default={})
@@ -78,12 +93,12 @@ class DeploySnapshot(DeployStamp):
 
 
 class OpenFinding(LenientModel):
-    """A difference that a scan reported.
+    """Hashes by which a later scan recognizes the live value of a difference that was reported.
 
     Attributes:
-        hashes: Of the redacted live value or, for a list, of each unexpected element.
-        fields: See `Observation`.
-        expected: The expected value if it is a scalar and no secret, otherwise None.
+        hashes: The hash of the redacted live value or, for a list, of each unexpected element.
+        fields: The hashes of the edited fields inside a list or element (see `values/edited_fields.py`).
+        expected: The expected value if it is a scalar and not a secret, otherwise None.
     """
 
     path: StoredPath
@@ -93,16 +108,21 @@ class OpenFinding(LenientModel):
 
 
 class AdoptedValue(LenientModel):
-    """An undeclared value or child that existed when a release first read it (`snapshots/new_reads.py`)."""
+    """An undeclared value or child that is not reported while it keeps this hash.
+
+    It already existed when a new release of Driftwarden first read it (see `snapshots/new_reads.py`).
+    """
 
     path: StoredPath
     hash: str
 
 
 class EditDefault(LenientModel):
-    """A value that the snapshot took in while the paths in `edits` differed (see `values/edit_defaults.py`).
+    """An expected value that AWS may have filled in because of an edit (see `values/edit_defaults.py`).
 
-    `before` is what the snapshot had until then, or None if it had nothing.
+    Attributes:
+        before: The value to expect again once the edit is undone, or None for no value.
+        edits: The paths that had drifted when the value appeared.
     """
 
     path: StoredPath
@@ -119,9 +139,10 @@ class StackOperation(LenientModel):
 
 
 class SideEffects(LenientModel):
-    """Changes that count as side effects of `operations` while event history shows no other writer.
+    """Changes of undeclared values that we attribute to the stack updates in `operations`, for now.
 
-    `since` is the start of the last scan that did not show them, and `seen_at` the first scan that did.
+    They are suppressed unless CloudTrail shows that another principal may have made them. `since` is the
+    start of the last scan that did not show them, and `seen_at` is the time of the first scan that did.
     """
 
     since: Timestamp
@@ -134,12 +155,15 @@ class UnresolvedSnapshot(LenientModel):
     """The live value at a path whose declared value is unknown, or can become unknown.
 
     Attributes:
-        expected: Hash of the value that was adopted, at the time `since`.
+        expected: Hash of the value that has been expected since the time `since`.
         last_seen: Hash of the value in the last scan.
         declaration: Hash of the template at that path, when the expected value was last live.
-        follows_update: A deploy has updated the resource since the value was last read.
-        is_unverified: A deploy since the expected value was last live may have replaced it.
-        read_format: The sum of the format numbers that applied to the property in the last scan.
+        follows_update: A stack update has changed the resource since the value was last read, and so can
+            explain a new value.
+        is_unverified: A stack update may have set another value since the expected value was last live, so
+            `expected` may be out of date.
+        read_format: The sum of the property's read format numbers in the last scan. It changes when an
+            upgrade of Driftwarden reads the property differently.
     """
 
     expected: str
@@ -156,7 +180,8 @@ class ForeignPolicySnapshot(LenientModel):
 
     Attributes:
         expected: Keyed hash of the document that is taken to be another stack's, or "" if there is none.
-        revision: That stack's revision in the last scan. Empty while the policy is a finding.
+        revision: Identifies that stack's latest update, as of the last scan. Empty while the policy is a
+            finding, so that no later update can explain it.
     """
 
     expected: str = ""
@@ -164,7 +189,10 @@ class ForeignPolicySnapshot(LenientModel):
 
 
 class RecordedOrigin(LenientModel):
-    """Why the scan at the time `at` adopted a changed value, or reported it although there was a deploy."""
+    """Why the scan at the time `at` made a changed value expected (`is_adopted`), or took it for an edit.
+
+    `driftwarden explain` prints the `reason`.
+    """
 
     path: StoredPath
     is_adopted: bool
@@ -173,7 +201,13 @@ class RecordedOrigin(LenientModel):
 
 
 class FailureValue(LenientModel):
-    """A difference in a failed stack: the hash of its live value, and the name of its `DeploySignal`."""
+    """A difference that a scan saw after a failed stack operation.
+
+    Attributes:
+        hash: The hash of the live value.
+        evidence: The name of the `DeploySignal` that says whether the failure explains the value. It is
+            unrelated to a finding's `Evidence`.
+    """
 
     path: tuple[str | int, ...]
     hash: str
@@ -184,10 +218,11 @@ class FailureSnapshot(LenientModel):
     """What the scans of a resource have seen since a deploy failed (see `deploys/failed_stacks.py`).
 
     Attributes:
-        revision: Identifies the failed deploy.
-        unread_paths: What none of these scans could compare, or what was pending in all of them.
-        last_deployed: During an unfinished update, the snapshot from before it. The next deploy is compared
-            with that one, because the template of a failed update may not have been applied.
+        revision: Identifies the failed stack operation.
+        unread_paths: The paths that none of these scans could compare, or that AWS had yet to change in all
+            of them. A new value there is not necessarily an edit.
+        last_deployed: The snapshot from before a failed update. The next stack update is compared with that
+            snapshot, because the template of the failed update may not have been applied.
     """
 
     revision: str
@@ -201,19 +236,25 @@ class ResourceSnapshot(LenientModel):
 
     Attributes:
         first_read_at: When the resource was first read (ISO 8601, UTC).
-        unresolved: The hashes of hidden values (see `hidden/changes.py`), by the hash of their path.
+        unresolved: The hashes of live values whose declared value is unknown (see `hidden/changes.py`), by
+            the hash of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden/policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
         correct_values: Hashes of the live values without a finding (see `values/correct_values.py`), if
             recorded.
-        pending: The values that a deploy set and AWS has not applied yet, by property (see
+        pending: The values that a stack update requested and AWS has not applied yet, by property (see
             `deploys/pending.py`).
-        origins: The reasons that `explain` prints.
-        failure: Set while the last deploy is a failed one.
-        adopted: The values that are no finding while they stay the same.
-        edit_defaults: The expected values that may go away with an edit.
-        unread_names: The new properties and child collections that no scan could read yet.
+        origins: Why changed values were attributed to a stack update or to an edit, for `explain`.
+        failure: Set while the last stack operation is a failed one.
+        adopted: The values that existed when an upgrade first read them, and are not reported while
+            unchanged.
+        edit_defaults: The expected values that AWS may remove again when an edit is undone.
+        unread_names: The properties and child collections that an upgrade added, and no scan could read yet.
         unread_since: When a scan first failed to read one of them.
+        deployment: The undeclared values to expect, and hashes of the template of the last stack update.
+        side_effects: The changes that are suppressed until CloudTrail confirms that a stack update caused
+            them.
+        code: The last comparison of a Lambda function's code with the template's code.
     """
 
     first_read_at: Annotated[str, Field(pattern=r"^\d{4}-[\d:TZ-]+$")]

@@ -1,4 +1,10 @@
-"""Provides the HMAC key with which a scanner hashes secrets. The snapshot stores it, encrypted by KMS."""
+"""Provides the HMAC key with which scheduled scans hash a stack's secrets.
+
+A plain hash of a short password could be cracked by anyone who can read the snapshot, so secrets get keyed
+hashes. For example, the first scan that finds a database password asks KMS for a data key, and the snapshot
+stores that key in encrypted form. Later scans decrypt it, so that their hashes of the password are
+comparable.
+"""
 
 from __future__ import annotations
 
@@ -22,10 +28,12 @@ log = logging.getLogger(__name__)
 
 
 class HashKey:
-    """Decrypts the key of the loaded snapshot, or generates one. Without `kms_key`, there is none.
+    """Decrypts the HMAC key of the loaded snapshot, or generates a key if the snapshot has none.
+
+    Without `kms_key`, no key is generated.
 
     Attributes:
-        error: Why `plaintext_if_available` is None, or "".
+        error: The failure that made `plaintext_if_available` return None, or "".
     """
 
     def __init__(self, clients: Clients, kms_key: str | None, objects: SnapshotObjects) -> None:
@@ -68,7 +76,7 @@ class HashKey:
 
     @cached_property
     def plaintext_if_available(self) -> bytes | None:
-        """A finding's hash is optional, so a failure of KMS must not stop the comparison."""
+        """The HMAC key, or None if KMS fails. A finding's hash is optional, so the scan can go on."""
         try:
             return self.plaintext
         except PublishError as error:

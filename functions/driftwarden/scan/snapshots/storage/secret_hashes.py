@@ -1,9 +1,11 @@
 """Keeps keyed hashes of a stack's secrets, so that they stay masked when they move or are replaced.
 
-For example, a password is rotated and someone pastes the old one into a description. Only its stored hash
-still identifies it. Each hash comes with the secret's length, so without the key we mask by length instead.
+For example, a password is rotated and someone pastes the old password into a description. Only its stored
+hash still identifies it as a secret. Each hash comes with the secret's length, so if the HMAC key is
+unavailable, we mask each changed text that is long enough to contain the secret.
 
-A stack's relatives are the other stacks in its tree of nested stacks. They can pass secrets to each other.
+Nested stacks can pass secrets to each other, so the hashes of the other stacks in the same tree of nested
+stacks (its *relatives*) are loaded too.
 """
 
 from __future__ import annotations
@@ -72,7 +74,7 @@ class SecretHashes:
         self._load_relatives()
 
     def _mark_known(self, snapshot: StackSnapshot) -> None:
-        """Note the resources whose hidden values a scan has read since the stack's last deploy."""
+        """Tell the redactor which resources' unknown values a scan has hashed since the last stack update."""
         state = self._scanner.state
         for name, resource in snapshot.resources.items():
             if (
@@ -118,7 +120,10 @@ class SecretHashes:
         results: Sequence[ResourceScanResult],
         get_key: Callable[[], bytes | None],
     ) -> tuple[str, ...]:
-        """Return the hashes to store. Beyond the limit, those that were live longest ago are dropped."""
+        """Return the secret hashes to store: those of this scan's secrets, and the `stored` hashes.
+
+        Beyond `MAX_SECRET_HASHES`, the hashes of the secrets that were live longest ago are dropped.
+        """
         current = self._hash_current_secrets(results, get_key)
         entries = tuple(stored)
         # Keep the order if nothing is new, so that the snapshot need not be written.
@@ -154,7 +159,10 @@ def decrypt_key(clients: Clients, stack: StackId, encrypted_key: str, **params: 
 
 
 def build_encryption_context(stack: StackId) -> dict[str, str]:
-    """Return the context that limits KMS access to a stack's snapshot key, excluding the bucket's objects."""
+    """Return the KMS encryption context of a stack's HMAC key.
+
+    A policy can use it to allow decrypting these keys without allowing it for the bucket's objects.
+    """
     return {
         "driftwarden": "snapshots",
         "account": stack.account,

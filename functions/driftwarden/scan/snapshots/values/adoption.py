@@ -1,8 +1,12 @@
-"""Keeps critical values out of the snapshot when a scan has no comparable earlier read.
+"""Keeps a critical value from becoming the expected value just because it was there at the first read.
 
-That happens for a new or replaced resource, and after an upgrade that reads more, or in another format. For
-example, the first scan of a secret finds that a function in a foreign account rotates it. The snapshot then
-expects no rotation, so the comparison that follows reports it. A harmless function would be adopted.
+Without a comparable earlier read, a scan normally *adopts* the undeclared live values: it stores them as
+expected. That happens for a new or replaced resource, and after an upgrade of Driftwarden that reads more, or
+reads in another format. But an edit can be older than that first read.
+
+For example, the first scan of a secret finds that a function in a foreign account rotates it. That is
+critical, so the snapshot expects no rotation, and the comparison that follows reports it. A harmless function
+would be adopted.
 """
 
 from __future__ import annotations
@@ -27,7 +31,10 @@ from driftwarden.secrets.text.references import MASK
 
 @dataclass(frozen=True, kw_only=True)
 class AdoptionFilter:
-    """Works on one read. Each method returns the `deploy` without the values that must not be adopted.
+    """Removes from a resource's new snapshot the live values that must not become expected.
+
+    Each method returns a copy of `deploy` that has the earlier value, or no value, wherever `find_origin`
+    takes the live value for an edit. The comparison that follows then reports that value.
 
     Attributes:
         open_paths: The paths of the resource's open findings.
@@ -40,7 +47,7 @@ class AdoptionFilter:
     open_paths: Sequence[PropertyPath]
 
     def filter_first_read(self, deploy: DeploySnapshot, replaced: DeploySnapshot | None) -> DeploySnapshot:
-        """Decide about a new resource's values. `replaced` is that of the resource that it replaces."""
+        """Filter the values of a new resource. `replaced` has those of the resource it replaces, if any."""
         old_values = _get_values(replaced)
         for item in self._compare_with(_drop_leaves(deploy.undeclared_values or {})):
             path = _find_stored_path(deploy, item.path)
@@ -57,7 +64,10 @@ class AdoptionFilter:
         return deploy
 
     def filter_new_formats(self, deploy: DeploySnapshot, stored: Properties) -> DeploySnapshot:
-        """Decide about the values that an upgrade has stored again, in place of those in `stored`."""
+        """Filter the values that were read again because an upgrade changed their format.
+
+        `stored` has the undeclared values from before the upgrade.
+        """
         for item in self._compare_with(stored):
             path = _find_stored_path(deploy, item.path)
             earlier = get_value(stored, path)
@@ -71,9 +81,10 @@ class AdoptionFilter:
         stored: DeploySnapshot | None,
         replaced: DeploySnapshot | None,
     ) -> DeploySnapshot:
-        """Decide about the watched fields that the `stored` deploy lacks.
+        """Filter the watched fields that are read for the first time, because `stored` lacks them.
 
-        Without one, they are compared with those of the resource that this one has `replaced`.
+        A watched field is an editable field of an API response that has no template property. If `stored` is
+        None, the resource is new, and its fields are compared with those of the resource that it `replaced`.
         """
         watched = self.result.watched
         if watched is None:
@@ -99,7 +110,7 @@ class AdoptionFilter:
         return deploy
 
     def _compare_with(self, stored: Properties) -> Iterable[Difference]:
-        """Return what a scan would report if the snapshot had these values, and nothing was adopted."""
+        """Return the differences that a scan would report if the snapshot had exactly the `stored` values."""
         comparison = UndeclaredComparison(
             stored, self.encoder.record, self.result, self.encoder, self.context, is_adopted=lambda _: False
         )
@@ -124,7 +135,10 @@ def _get_values(deploy: DeploySnapshot | None) -> Properties:
 
 
 def _is_comparable(old: DeploySnapshot | None, new: DeploySnapshot, path: PropertyPath) -> bool:
-    """Return whether `old` would have a value if its resource had had it. It omits what was declared."""
+    """Return whether a value's absence from `old` means that the old resource did not have it.
+
+    A snapshot omits declared values, so that holds only if the property's declaration is unchanged.
+    """
     if old is None or old.undeclared_values is None:
         return False
     name = str(path[0])

@@ -1,7 +1,10 @@
-"""Hashes each property, list element and child that a scan outside a deploy found correct.
+"""Hashes each property, list element and child that has no drift, for use during the next stack update.
 
-During the next deploy, `deploys/outdated_values.py` uses them to recognize the values that are not updated
-yet. A value with a secret gets no hash, so it is reported as usual.
+A new template is visible as soon as its stack update starts, while the resources still have their old values.
+For example, the update raises a timeout from 30 to 60, and a scan reads 30 in the meantime. The stored hash
+shows that 30 was correct before the update, so `deploys/outdated_values.py` does not take it for an edit.
+
+A value that contains a secret gets no hash, so it is reported as usual.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ def hash_correct_values(
 
 
 def _hash_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
-    """Hash each property without a finding, and each list element without one.
+    """Hash each property and each list element that was compared and has no drift.
 
     A difference with a `parent` concerns one element, so the other elements of its list are still correct.
     """
@@ -92,7 +95,10 @@ def _hash_attachments(
 
 
 def _iter_sibling_policies(record: ResourceState, stack: SiblingLookup) -> Iterator[tuple[str, Any]]:
-    """Yield the inline policies that the stack attaches. A principal's reader omits them."""
+    """Yield the inline policies that other resources of the stack attach to a role, user or group.
+
+    They come from the template, because the live values of the principal omit them.
+    """
     for path, find_owned in get_root_context(record.resource_type).rules.owned_by.items():
         for match in find_owned(record, stack):
             if isinstance(match, MatchByField) and match.policy_resource:
@@ -117,7 +123,7 @@ def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
 
 
 def _join_hashes(encoder: ValueEncoder, values: Iterable[tuple[PropertyPath, Any]]) -> str:
-    """Join the hashes of the values without a secret. A path only serves to recognize secrets."""
+    """Return the values' hashes, separated by spaces. Secrets, which the paths help to find, are skipped."""
     return " ".join(
         sorted({hash_unordered(value) for path, value in values if not encoder.is_secret(path, value)})
     )

@@ -1,9 +1,11 @@
-"""Summarizes what a deploy left: which physical resource, with which declaration and undeclared values.
+"""Summarizes a resource after a stack update: its identity, its declaration and its undeclared values.
 
-`deploys/deploy_change.py` compares two such summaries.
+A scan sees only the current template, so it needs the earlier summary to tell what a stack update changed.
+For example, if only the hash of a queue's `DelaySeconds` differs between two summaries, the update does not
+explain a new `MaximumMessageSize`. `deploys/deploy_change.py` makes that comparison.
 
-A summary has the undeclared values of cdkd's capture and of the scanner's read, but only hashes of the
-declared ones.
+A summary has only hashes of the declared values. Its undeclared values come from the scan's own read, and
+from the values that cdkd recorded after the stack update (cdkd's capture).
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ from driftwarden.secrets.output.declaration_hashes import hash_declaration, hash
 
 
 def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
-    """Return the stamp of the deploy that a stack's state shows for a resource."""
+    """Return the hashes and times that tell a later scan whether a stack update changed a resource."""
     declarations = {name: hash_declaration(record, (name,)) for name in record.properties}
     if record.deployed_at:
         deployed_at = record.deployed_at.isoformat()
@@ -50,7 +52,11 @@ def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
 
 
 def describe_deploy(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploySnapshot:
-    """Summarize the template and capture of `encoder.record`. `read` has the other undeclared values."""
+    """Summarize the resource `encoder.record` as the latest stack update left it.
+
+    `read` has the undeclared live values from this scan. Where cdkd recorded a value after the update, that
+    value is used instead.
+    """
     record = encoder.record
     stamp = build_stamp(record, origin)
     declarations = stamp.declarations
@@ -103,7 +109,10 @@ def identify_resource(record: ResourceState, origin: StateOrigin) -> str:
 def follow_resources(
     stored: Mapping[str, ResourceSnapshot], state: StackState
 ) -> dict[str, ResourceSnapshot]:
-    """Return the snapshots under the logical ids that their resources have now, as after an import."""
+    """Return the snapshots by current logical id, so that a resource keeps its snapshot if that id changes.
+
+    That happens when a resource is imported under another logical id.
+    """
     identities = {name: item.deployment.identity for name, item in stored.items() if item.deployment}
     current = {name: identify_resource(record, state.origin) for name, record in state.records.items()}
     moved = {identity: stored[name] for name, identity in identities.items() if current.get(name) != identity}
@@ -123,7 +132,7 @@ def select_paths(values: Properties, paths: Sequence[PropertyPath]) -> dict[str,
 
 
 def merge_values(new: Mapping[str, Any], old: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge recursively. Old values win, and empty old maps stay empty."""
+    """Add to `old` the keys that only `new` has, at any depth. An empty map in `old` stays empty."""
     merged = {name: value for name, value in new.items() if name not in old}
     for name, value in old.items():
         if isinstance(value, Mapping) and value and isinstance(new.get(name), Mapping):

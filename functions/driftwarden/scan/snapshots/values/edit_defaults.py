@@ -1,8 +1,11 @@
-"""Follows the defaults that AWS fills in because of an edit, and removes when that edit is undone.
+"""Tracks the defaults that AWS fills in because of an edit, so that undoing the edit causes no new finding.
 
-For example, someone switches a TCP health check to HTTP, and AWS starts to return its default matcher. The
-snapshot takes that in, so that a later edit of the matcher is found. It also notes which paths differed then.
-If one of them is restored and the matcher is gone, the snapshot expects no matcher again.
+For example, someone switches a TCP health check to HTTP, and AWS starts to return a default matcher. The
+snapshot stores that matcher as expected, so that a later edit of it is found. But when the health check goes
+back to TCP, AWS drops the matcher, which would look like another edit.
+
+So the snapshot also notes which paths had drifted when the default appeared. Once one of those paths is
+restored and the matcher is gone, the snapshot expects no matcher again.
 """
 
 from __future__ import annotations
@@ -31,13 +34,20 @@ from driftwarden.secrets.text.references import MASK
 
 @dataclass(frozen=True)
 class EditDefaultTracker:
-    """Works on one read. `result` includes the changes since the snapshot."""
+    """Tracks which of a resource's expected values AWS may have filled in because of an edit.
+
+    `result` must already include the changes since the snapshot.
+    """
 
     result: ResourceScanResult
     encoder: ValueEncoder
 
     def drop_undone(self, snapshot: ResourceSnapshot, deploy: DeploySnapshot) -> ResourceSnapshot | None:
-        """Return the snapshot without the defaults that went away with an edit, or None if none did."""
+        """Stop expecting the defaults that AWS removed when the edit that caused them was undone.
+
+        Returns:
+            The changed snapshot, or None if there is no such default.
+        """
         own_paths = [default.path for default in snapshot.edit_defaults]
         others = [item for item in self.result.differences if not overlaps(item.path, own_paths)]
         undone = [default for default in snapshot.edit_defaults if self._is_undone(default, others)]
@@ -49,7 +59,7 @@ class EditDefaultTracker:
         for default in undone:
             values = replace_value(values, default.path, _get_before(default))
             if not is_outside_capture(self.encoder.record, default.path):
-                absorbed[default.path] = None  # A deploy has captured the default meanwhile.
+                absorbed[default.path] = None  # cdkd has since recorded the default, so override that.
         deploy = deploy.model_copy(update={"undeclared_values": values, "absorbed_paths": (*absorbed,)})
         kept = tuple(default for default in snapshot.edit_defaults if default not in undone)
         return snapshot.model_copy(update={"deployment": deploy, "edit_defaults": kept})
@@ -60,9 +70,11 @@ class EditDefaultTracker:
         snapshot: ResourceSnapshot,
         side_effects: Sequence[PropertyPath],
     ) -> ResourceSnapshot:
-        """Return the next snapshot with the defaults whose edits remain, and those that `earlier` lacks.
+        """Return `snapshot` with an up-to-date list of the defaults that an edit may have caused.
 
-        A deploy caused the values at `side_effects`, so no undo of an edit explains their return.
+        A default stays listed while one of its edits remains. A value is added if the resource has drift, and
+        the value became expected since the last scan, whose values are in `earlier`. The paths in
+        `side_effects` are skipped, because a stack update, and not an edit, changed them.
         """
         remaining = self._list_possible_edits(self.result.differences)
         tracked = {}
@@ -106,7 +118,7 @@ class EditDefaultTracker:
             yield path, before
 
     def _list_possible_edits(self, differences: Iterable[Difference]) -> list[PropertyPath]:
-        """List the paths that differ or were not read. A failed read does not show an undo."""
+        """List the paths that may still be edited: those that differ, and those that could not be read."""
         unread = [gap.path for gap in self.result.resource.gaps if gap.fixable]
         return [*map(self.result.mask_path, differences), *unread]
 

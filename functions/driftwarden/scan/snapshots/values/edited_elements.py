@@ -1,8 +1,11 @@
-"""Finds the undeclared fields that were edited in an element whose declared fields were edited too.
+"""Finds edits of the undeclared fields of a list element whose declared fields were edited too.
 
-For example, one edit changes a redirect's declared status and its undeclared host. The template cannot tell
-that host from a default. The snapshot can, but it recognizes only elements that match their declaration. So
-the declared fields are undone first, and the result is compared with the snapshot as usual.
+For example, one edit changes a redirect's declared status code and its undeclared host. The template cannot
+tell whether that host is an edit or a default. The snapshot has the earlier host, but it finds an element's
+earlier version through the declaration that both match, and the edited element no longer matches.
+
+So this module first resets the declared fields in a copy of the live values, and then compares that copy with
+the snapshot as usual.
 """
 
 from __future__ import annotations
@@ -31,7 +34,10 @@ def add_snapshot_fields(
     context: ComparisonContext,
     compare: Callable[[ResourceScanResult], Iterable[Difference]],
 ) -> ResourceScanResult:
-    """Return a result whose differences have the snapshot's answer in place of their uncertain fields.
+    """Use the snapshot to settle whether the undeclared fields of edited list elements were edited too.
+
+    The comparison with the template marks such fields as uncertain. If the snapshot has the earlier list,
+    those marks are removed, and any real change is attached to the difference as its `snapshot_change`.
 
     Args:
         result: The comparison with the template.

@@ -1,8 +1,11 @@
-"""Recognizes the fields of an open finding in a declared list, after a deploy has changed their element.
+"""Recognizes an edited field inside a declared list, even after a stack update has changed its element.
 
-Suppose that someone cuts a replica's undeclared backup period from 35 days to 1, and a deploy then changes
-another field of that replica. The element is no longer the reported one, but its period is. So a finding
-stores a hash of each changed field: of its names without list indexes, and its value in the snapshot's form.
+Suppose that someone cuts a replica's undeclared backup period from 35 days to 1, and a stack update then
+changes another field of that replica. The element as a whole no longer matches the finding, so the 1 could
+become the expected value although the edit is still live.
+
+To prevent that, a finding stores a hash of each edited field. The hash covers the field's path without list
+indexes, and its value as a snapshot would store it.
 """
 
 from __future__ import annotations
@@ -44,14 +47,15 @@ def hash_edited_fields(item: Difference, encoder: ValueEncoder) -> tuple[str, ..
 def undo_edited_fields(
     hashes: Collection[str], value: Any, earlier: Any, declared: Any, path: PropertyPath = ()
 ) -> Any:
-    """Return a value from after a deploy, with the earlier value in each field that still has its edit.
+    """Return `value` with the earlier value put back in each field that still has a reported edit.
 
     Args:
-        hashes: A result of `hash_edited_fields`.
-        value: The value at the finding's path, in the snapshot's form like the next two.
-        earlier: The one that was expected before the deploy.
-        declared: The one in the new template. A field that it gives a new value is no longer edited.
-        path: Where these values are in the finding's.
+        hashes: The finding's edited fields, from `hash_edited_fields`.
+        value: The value at the finding's path after a stack update. Like the next two arguments, it has
+            hashes in place of secrets.
+        earlier: The value that was expected before the update.
+        declared: The value in the new template. A field that it gives a new value no longer counts as edited.
+        path: The position of these values within the finding's value, for recursion.
     """
     if earlier in (value, MASK):
         return value
@@ -76,7 +80,7 @@ def undo_edited_fields(
 
 
 def has_undeclared_edit(hashes: Collection[str], value: Any, declared: Any) -> bool:
-    """Return whether a field that the template omits has an edited value. This needs no earlier value."""
+    """Return whether an undeclared field of `value` still has one of the edits that `hashes` identify."""
     return bool(undo_edited_fields(hashes, value, declared, declared) != value)
 
 
@@ -89,7 +93,7 @@ def _undo_in_element(
 
 
 def _align(others: Any, elements: list[Any]) -> list[Any]:
-    """Return each element's version in another list, or ABSENT."""
+    """Return, for each of the `elements`, the corresponding element of the list `others`, or ABSENT."""
     aligned: list[Any] = [ABSENT] * len(elements)
     if not isinstance(others, list):
         return aligned
@@ -111,7 +115,7 @@ def _as_object(value: Any) -> Mapping[str, Any]:
 
 
 def _descend(value: Any, path: PropertyPath) -> tuple[Any, PropertyPath]:
-    """Return the part at a path, or else the text or hash that it leads into, each with its path."""
+    """Return the value at a path, and that path. Stop early at a value, such as a hash, that has no parts."""
     for depth, step in enumerate(path):
         container = list if isinstance(step, int) else Mapping
         if not isinstance(value, container):
@@ -121,7 +125,7 @@ def _descend(value: Any, path: PropertyPath) -> tuple[Any, PropertyPath]:
 
 
 def _hash_changes(old: Any, new: Any, path: PropertyPath) -> list[str]:
-    """Hash each scalar that only `new` has, and each that it lacks without a replacement."""
+    """Hash each scalar that was set or changed in `new`, and each scalar that was removed from `old`."""
     before = Counter(_iter_scalars(old, path))
     after = Counter(_iter_scalars(new, path))
     added = after - before

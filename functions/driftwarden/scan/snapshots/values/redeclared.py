@@ -1,7 +1,8 @@
-"""Keeps a finding open when a deploy changes its declaration but leaves its live value.
+"""Keeps a finding open when a stack update changes its declaration but leaves the edited value live.
 
-Suppose that someone edits a timeout, and the next deploy removes the timeout from the template. If AWS keeps
-the edited value, the next read has it. The finding's hashes identify it there, so it is not expected.
+Suppose that someone edits a timeout from 30 to 60, and the next stack update removes the timeout from the
+template. If AWS keeps 60, it is now an undeclared value, and the new snapshot would store it as expected. The
+finding's hashes identify 60 as the reported edit, so the snapshot expects the default or 30 instead.
 """
 
 from __future__ import annotations
@@ -20,7 +21,10 @@ from driftwarden.secrets.output.findings import mask_value
 
 
 def record_open_finding(path: PropertyPath, difference: Difference, encoder: ValueEncoder) -> OpenFinding:
-    """Summarize a difference without its secrets. `path` is its redacted path."""
+    """Return the hashes by which a later scan recognizes a difference's live value. They reveal no secret.
+
+    `path` is the difference's redacted path.
+    """
     expected = difference.expected
     live = difference.live
     if isinstance(live, list):
@@ -36,10 +40,10 @@ def record_open_finding(path: PropertyPath, difference: Difference, encoder: Val
 
 
 def exclude_open_finding(finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
-    """Return the value to expect at an undeclared path: `after_deploy`, without what the finding reported.
+    """Return the value to expect at an undeclared path after a stack update, without the reported edit.
 
-    A list loses the reported elements. Any other reported value is replaced by the first of these that
-    applies:
+    `after_deploy` is the value that was read after the update. A list loses the elements that the finding
+    reported. Any other value that is still the reported value is replaced by the first of these that applies:
 
     1. The property's default.
     2. ABSENT, for a map entry, a list element or an object, because those can be removed.

@@ -1,10 +1,12 @@
-"""Tells which of a resource's values a deploy can have changed, from hashes of its old and new template.
+"""Tells which of a resource's values a stack update can have changed, from hashes of both templates.
 
-Some properties have parts that a deploy can change alone. For example, a new value of the environment
-variable A explains nothing about the variable B.
+An update should explain only the values that it touched, or it would cover up unrelated edits. So properties
+are divided into parts that can change alone. For example, a new value of the environment variable A does not
+explain a change of the variable B.
 
-A template also sets values by omission. If it declares an access point's `PublicAccessBlockConfiguration` for
-the first time, and only with `BlockPublicAcls`, the other three settings are turned off.
+A template also sets values by omitting them. If it declares an access point's
+`PublicAccessBlockConfiguration` for the first time, and only with `BlockPublicAcls`, the other three settings
+are turned off.
 """
 
 from __future__ import annotations
@@ -70,9 +72,9 @@ class TemplateChange:
         }
 
     def restore_unchanged_parts(self, path: PropertyPath, earlier: Any, after_deploy: Any) -> Any:
-        """Return the value `after_deploy`, with `earlier` where the declaration is the same.
+        """Return the value to expect: `after_deploy` where the template changed, and `earlier` elsewhere.
 
-        Removals are trusted, because a deploy can overwrite the whole property.
+        A value that has disappeared is not restored, because a stack update can overwrite the whole property.
         """
         if after_deploy is ABSENT or not self._is_part_unchanged(path):
             return after_deploy
@@ -91,9 +93,10 @@ class TemplateChange:
         return list(elements.values())
 
     def find_removed_boolean(self, path: PropertyPath) -> Any:
-        """Return the boolean that only the old template declared for a property, or ABSENT.
+        """Return the boolean that the old template declared for a property that is now omitted, or ABSENT.
 
-        Without it, a property whose default AWS chooses, such as `PubliclyAccessible`, could take any value.
+        Only its hash is stored, so both booleans are tried. Without this earlier value, a property whose
+        default AWS chooses, such as `PubliclyAccessible`, could take any value unnoticed.
         """
         value_hash = self._removed_hashes.get(path)
         for value in (True, False):
@@ -102,10 +105,11 @@ class TemplateChange:
         return ABSENT
 
     def implies(self, change: Difference, live: Properties) -> bool:
-        """Return whether the new template omits each changed field, and that gives the field its live value.
+        """Return whether a change is just the result of fields that the new template leaves out.
 
-        A field counts if its declaration was removed, or if its object is declared for the first time. It
-        must then be absent, off, or have its default. `live` has all live properties of the resource.
+        Each changed field must be newly omitted: its declaration was removed, or the object around it was
+        added to or removed from the template. The field must now be absent, off, or at its default. `live`
+        has all live properties of the resource, because some defaults depend on them.
         """
         prop = get_property(self._resource_type, change.path)
         parent = get_property(self._resource_type, change.path[:-1])
@@ -163,7 +167,7 @@ def _is_container(prop: PropertyContext, value: Any) -> bool:
 def _subtract(
     fields: list[tuple[PropertyContext, Any]], others: list[tuple[PropertyContext, Any]]
 ) -> list[tuple[PropertyContext, Any]]:
-    """Return the fields without one equal field for each of the `others`."""
+    """Return `fields` minus `others`, as multisets of schema path and value."""
     unmatched = [(prop.schema_path, value) for prop, value in others]
     remaining = []
     for prop, value in fields:

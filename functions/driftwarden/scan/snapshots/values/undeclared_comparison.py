@@ -1,10 +1,12 @@
 """Finds edits of undeclared values, by comparing a read with the snapshot of an earlier scan.
 
-The snapshot has hashes in place of secrets. A mask in it matches any value, and a later read supplies the
-real one.
+For example, the snapshot has a queue's undeclared `MaximumMessageSize` as 262144, and AWS now returns 1024.
+Harmless changes, such as a default that AWS filled in, are first merged into the stored values
+(`undeclared_merge.py`). The size still differs after that, so it is an edit. If we can only assume that AWS
+filled in a value, `find_origin` decides, so that a critical value is still reported.
 
-Harmless changes, such as a default that AWS filled in, are first merged into it. What still differs is an
-edit. Where it is only an assumption that AWS filled in a value, `find_origin` decides.
+The snapshot has hashes in place of secrets. It has a mask where the expected value is not known: the mask
+matches any value, and a later read replaces it.
 """
 
 from __future__ import annotations
@@ -38,15 +40,19 @@ from driftwarden.secrets.text.references import MASK
 
 
 class UndeclaredComparison:
-    """Compares one read of a resource with the values that the snapshot has and cdkd's capture lacks.
+    """Compares one read of a resource with the undeclared values in its snapshot.
+
+    Properties that cdkd recorded after its last stack update (its capture) are skipped, because `result` has
+    already compared them.
 
     Args:
         undeclared_values: The values from the snapshot.
-        record: The resource's state. The properties that cdkd captured are skipped.
+        record: The resource's declared state.
         result: The comparison of `record` with its template and with cdkd's capture.
         encoder: Replaces secrets with hashes, and restores those that match a live value.
         context: The resource's stack.
-        is_adopted: Decides about the differences of one value that AWS may have filled in.
+        is_adopted: Gets the differences of one value that AWS may have filled in, and returns whether to
+            expect that value from now on instead of reporting it.
     """
 
     def __init__(
@@ -157,12 +163,12 @@ class UndeclaredComparison:
                 yield self._encoder.encode_difference(item)
 
     def iter_decisions(self, earlier: Properties) -> Iterator[PathDecision]:
-        """Yield a decision for each value that is as in the snapshot that an earlier scan stored."""
+        """Yield, for `explain`, an "equal" verdict for each value that matches the `earlier` snapshot."""
         for path in _iter_unchanged((), earlier, self._encoder.encode(self._current)):
             yield PathDecision(path, Verdict.EQUAL, "The live value equals the one in the snapshot.")
 
     def update_undeclared_values(self) -> dict[str, Any]:
-        """Return the stored values and those that became available, but none that `result` reports."""
+        """Return the undeclared values for the next snapshot: with harmless changes, but without edits."""
         values = self._stored
         if self._expected != self._stored:
             values = self._encoder.encode_again(self._expected, self._stored)
@@ -203,7 +209,7 @@ def is_filled_in(
     origins: OriginFinder,
     open_paths: Sequence[PropertyPath],
 ) -> bool:
-    """Return the decision of `find_origin` about a value that AWS may have filled in."""
+    """Return whether to assume that AWS filled in a value. Never if it is critical or already reported."""
     # A finding about a list, or about one of its elements, can be about another field than the new one.
     is_reported = any(
         item.path in open_paths and not isinstance(item.live, list | Mapping) for item in changes

@@ -1,4 +1,4 @@
-"""Merges harmless live changes into the undeclared values that an earlier scan stored.
+"""Merges harmless live changes into the stored undeclared values, so that only edits remain as differences.
 
 Not every change is an edit: AWS also fills in defaults and adds new fields. For example:
 
@@ -42,9 +42,10 @@ class UndeclaredMerger:
     """Merges the values of one resource.
 
     Attributes:
-        live_properties: Some defaults depend on them.
-        makes_assumptions: Whether to merge a field that is new in AWS, or whose value the service chooses.
-            A person can have set it just as well.
+        live_properties: All live properties of the resource, because some defaults depend on other
+            properties.
+        makes_assumptions: Whether to also merge a field that AWS introduced recently, or whose value the
+            service chooses. That is only an assumption, because a person could have set the field too.
     """
 
     record: ResourceState
@@ -54,10 +55,10 @@ class UndeclaredMerger:
     makes_assumptions: bool = False
 
     def merge(self, prop: PropertyContext, stored: Any, live: Any, declared: Any) -> Any:
-        """Return the value to expect: `live` to adopt a change, or `stored` to report it.
+        """Return the value to expect: `live` if the change is harmless, or `stored` so that it is reported.
 
-        A change is adopted if no person made it, or if the comparison with the template already judges it.
-        Objects, and declared lists of objects, are decided part by part.
+        A change is harmless here if no person made it, or if the comparison with the template already covers
+        it. Objects, and declared lists of objects, are decided part by part.
         """
         if stored == live or live is UNKNOWN:
             return stored
@@ -83,7 +84,7 @@ class UndeclaredMerger:
     def _merge_fields(
         self, prop: PropertyContext, stored: Any, live: Properties, declared: Properties
     ) -> dict[str, Any]:
-        """Merge an object field by field. A field that the service filled in is adopted."""
+        """Merge an object field by field. A field that the service filled in keeps its live value."""
         if not isinstance(stored, Mapping):
             stored = {}
         fields = {}
@@ -142,9 +143,10 @@ class UndeclaredMerger:
     ) -> list[Any]:
         """Return the expected elements of a declared list of objects.
 
-        A live element that is not stored is merged with its earlier version: the missing stored element that
-        matches the same declared one. Added and removed elements are adopted, because the comparison with the
-        template reports them. If that comparison allows undeclared elements, those stay as stored.
+        A changed live element is merged with its earlier version, which is the vanished stored element that
+        matches the same declaration. Added and removed elements are taken as they are, because the comparison
+        with the template reports them. But if that comparison allows undeclared elements, only the snapshot
+        can notice their changes, so they stay as stored.
         """
         # Of two declarations that share the same values with an element, the longer one is more specific.
         templates = ListIndex(sorted(map(mark_unknown_values, declared), key=lambda item: -len(str(item))))

@@ -1,9 +1,10 @@
 """Selects the live values for a snapshot: those that a person can edit and that no template declares.
 
 For example, if a queue's template has only `DelaySeconds`, the snapshot has its `MaximumMessageSize`, but not
-its `Arn`, which AWS sets. `undeclared_comparison.py` compares later reads with it.
+its `Arn`, which AWS sets. `undeclared_comparison.py` compares later reads with those values.
 
-The properties that cdkd's capture has are left out.
+cdkd records a resource's live values after each stack update (its *capture*). The properties in that record
+already have an expected value, so they are left out.
 """
 
 from __future__ import annotations
@@ -48,7 +49,10 @@ def read_undeclared_values(result: ResourceScanResult, record: ResourceState) ->
 
 
 def get_template_values(result: ResourceScanResult, record: ResourceState) -> Properties:
-    """Return the declared properties, with those defined indirectly, and under each name that AWS may use."""
+    """Return the declared properties, also under each alias that AWS may return them by.
+
+    This includes the properties that a definition document, such as an OpenAPI body, declares indirectly.
+    """
     declared = dict(record.properties)
     if spec := get_declaration(record.resource_type):
         expanded = result.record.properties
@@ -98,7 +102,7 @@ def is_externally_managed(prop: PropertyContext) -> bool:
 
 
 def has_unknown_initial_elements(prop: PropertyContext) -> bool:
-    """Return whether AWS fills a list, so that only a snapshot shows which element someone has added."""
+    """Return whether AWS adds unpredictable elements to a list, so only a snapshot reveals a manual one."""
     return prop.spec.kind is ComparisonKind.AT_LEAST and prop.spec.initial_value is UNKNOWN
 
 
@@ -130,7 +134,7 @@ def is_object_list(value: Any) -> bool:
 
 
 def is_outside_capture(record: ResourceState, path: PropertyPath) -> bool:
-    """Return whether cdkd's capture lacks a path's property, or there is no capture."""
+    """Return whether cdkd did not record a path's top-level property. Always true for CloudFormation."""
     return path[0] not in (record.cdkd_capture or ())
 
 

@@ -1,6 +1,9 @@
-"""The updates of a resource's snapshot. Each function returns a copy.
+"""Small changes to a resource's snapshot that carry what one scan learned over to the next scan.
 
-A mask in `deploy.undeclared_values` matches any value.
+For example, a scan finds that an accepted timeout has its expected value again. `record_ended_acceptances`
+stores that, so that the old acceptance does not suppress the same edit if someone repeats it next week.
+
+No function modifies its arguments. A mask in `deploy.undeclared_values` matches any value.
 """
 
 from __future__ import annotations
@@ -32,9 +35,11 @@ from driftwarden.secrets.text.references import MASK
 def follow_deploy(
     snapshot: ResourceSnapshot, old: DeployStamp, new: DeploySnapshot, record: ResourceState
 ) -> ResourceSnapshot:
-    """Mark the hidden values that a deploy can have changed, and drop the origins that it made obsolete.
+    """Return the snapshot after a stack update, which may have changed values that we know only by hash.
 
-    A mark lasts until its value is read, which need not happen in this scan.
+    Each such hash, as of a `NoEcho` parameter, is flagged so that the update can explain a new value. The
+    flag lasts until the value is read, which need not happen in this scan. The stored reasons for `explain`
+    are dropped for values that the snapshot no longer has.
     """
     marks = {}
     if new.may_be_updated_since(old):
@@ -53,7 +58,10 @@ def follow_deploy(
 
 
 def follow_replacement(new: ResourceSnapshot, replaced: ResourceSnapshot) -> ResourceSnapshot:
-    """Give a resource the hidden values of the one that it replaces, as if a deploy had updated that."""
+    """Copy the hashes of unknown values, such as `NoEcho` parameters, to a resource's replacement.
+
+    They are flagged as after an update in place, so a different value becomes expected unless it is critical.
+    """
     unresolved = {}
     for key, entry in replaced.unresolved.items():
         marks = {"last_seen": entry.expected, "is_unverified": True, "follows_update": True}
@@ -64,13 +72,16 @@ def follow_replacement(new: ResourceSnapshot, replaced: ResourceSnapshot) -> Res
 def record_origins(
     snapshot: ResourceSnapshot, found: Mapping[PropertyPath, Origin], result: ResourceScanResult, now: str
 ) -> ResourceSnapshot:
-    """Store the decisions of this scan. The reason for an edit is kept only while `result` reports it."""
+    """Store why this scan attributed each changed value to a stack update or to an edit, for `explain`.
+
+    The reason for an edit is kept only while `result` reports that edit.
+    """
     if not (found or snapshot.origins):
         return snapshot
     reported = [result.mask_path(item) for item in result.differences if not item.suppression]
     entries = {entry.path: entry for entry in snapshot.origins if entry.path not in found}
     for path, origin in found.items():
-        # An adopted value can still be reported, for example if CloudTrail shows another writer.
+        # A value that a stack update could explain is still reported if, say, CloudTrail shows an edit.
         if not (origin.is_deploy and overlaps(path, reported)):
             entries[path] = RecordedOrigin(
                 path=path, is_adopted=origin.is_deploy, reason=origin.reason, at=now
@@ -82,7 +93,10 @@ def record_origins(
 def forget_values(
     snapshot: ResourceSnapshot, paths: Sequence[PropertyPath], record: ResourceState
 ) -> ResourceSnapshot:
-    """Mask what the scanner stored at these paths, so that undoing the edit there is no new finding."""
+    """Replace the stored values at these paths with a mask, which matches any live value.
+
+    They may be the edited values of open findings, and undoing such an edit must not be a new finding.
+    """
     if not snapshot.deployment:
         return snapshot
     undeclared_values = snapshot.deployment.undeclared_values
@@ -94,7 +108,7 @@ def forget_values(
 
 
 def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
-    """Store the check, and its expected hash for a later scan that cannot download the code."""
+    """Store the check of a function's code, and the expected hash for a scan that cannot download it."""
     deploy = snapshot.deployment
     if deploy and deploy.undeclared_values and check.expected_hash and CODE_HASH in deploy.undeclared_values:
         undeclared_values = deploy.undeclared_values | {CODE_HASH: check.expected_hash}
@@ -103,7 +117,7 @@ def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapsho
 
 
 def record_ended_acceptances(snapshot: ResourceSnapshot, ids: Iterable[str]) -> ResourceSnapshot:
-    """Scanners cannot edit the acceptances, so the snapshot records which ones ended."""
+    """Record the ids of acceptances that no longer apply, because scans cannot edit the acceptances."""
     if not snapshot.deployment:
         return snapshot
     ended = tuple(dict.fromkeys((*snapshot.deployment.ended_acceptances, *ids)))
@@ -136,8 +150,9 @@ def update_read_formats(
     A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
 
     Args:
-        deploy: The stored deploy.
-        changed: The paths of known changes. They keep their stored values.
+        deploy: The stored values, with the format numbers that they were read in.
+        changed: The paths of open findings and other known changes. They keep their stored values, so that
+            the upgrade does not make an edit expected.
         read: The result of `read_undeclared_values`, in the stored form.
         record: The resource's state.
     """
