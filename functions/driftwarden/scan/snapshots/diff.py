@@ -38,7 +38,7 @@ from driftwarden.scan.snapshots.deploys.outdated_values import mark_outdated_val
 from driftwarden.scan.snapshots.deploys.pending import PendingDeploy, is_stabilizing
 from driftwarden.scan.snapshots.expected_values import ExpectedValues, ExpectedValuesBuilder, create_snapshot
 from driftwarden.scan.snapshots.new_reads import NewReadAdopter
-from driftwarden.scan.snapshots.open_findings.acceptances import iter_ended
+from driftwarden.scan.snapshots.open_findings.acceptances import iter_void_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.read_comparison import ComparedRead, ReadComparison
@@ -265,7 +265,7 @@ class SnapshotDiffer:
         if result.code_check:
             snapshot = record_code(snapshot, result.code_check)
         if state.is_stable and result.live is not None and self.scanner.policy.undeclared != "ignore":
-            snapshot = record_ended_acceptances(snapshot, iter_ended(state, result))
+            snapshot = record_ended_acceptances(snapshot, iter_void_acceptances(state, result))
         if self.saves_snapshots and result.resolved_baseline and not state.is_deploying:
             encoder = ValueEncoder(result.record, result.resolved_baseline, self.hasher)
             hashes = hash_correct_values(result, encoder, self.scanner.context)

@@ -197,7 +197,9 @@ class SnapshotStore:
     ) -> _Comparison:
         findings = self._list_earlier_findings(scanner.state.ref)
         checker = self._create_checker(scanner, findings, snapshot_id=None)
-        checked = checker.check_all([self._drop_ended(scanner.state, result, findings) for result in results])
+        checked = checker.check_all(
+            [self._mark_void_acceptances(scanner.state, result, findings) for result in results]
+        )
         return _Comparison(checked, checker.ends, next_snapshot=None)
 
     def _list_earlier_findings(self, ref: StackRef) -> list[TrackedFinding]:
@@ -209,7 +211,7 @@ class SnapshotStore:
         hasher = create_hasher(lambda: self._key.plaintext_if_available)
         return OpenFindingChecker(scanner, findings, hasher, snapshot_id)
 
-    def _drop_ended(
+    def _mark_void_acceptances(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
     ) -> ResourceScanResult:
         """Mark the acceptances that no longer apply, in a scan that could not compare with the snapshot.

@@ -178,7 +178,7 @@ class FailureFilter:
         if recorded and recorded is not DeploySignal.FAILED_DEPLOY:
             return recorded
 
-        signal = self._ask_source(item)
+        signal = self._find_current_signal(item)
         if recorded or signal in (DeploySignal.NONE, DeploySignal.UNWANTED_RESOURCE):
             return signal
         if self._is_later_scan and self._was_read_twice(item.path):
@@ -201,7 +201,7 @@ class FailureFilter:
                 return signal
         return None
 
-    def _ask_source(self, item: Difference) -> DeploySignal:
+    def _find_current_signal(self, item: Difference) -> DeploySignal:
         if self._cloudformation:
             return self._cloudformation.find(item)
         if find_unsettled(self.result.record, item.path):

@@ -23,7 +23,7 @@ from driftwarden.properties.rules.elements import get_element, get_property
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deploys.outdated_values import find_earlier_value, has_correct_hash
+from driftwarden.scan.snapshots.deploys.outdated_values import find_leftover_signal, has_correct_hash
 from driftwarden.scan.snapshots.origin import DeploySignal
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
@@ -43,7 +43,7 @@ class FailureSignalFinder:
         is_deleted_resource = not item.path
         if is_deleted_resource:
             return self._find_for_deletion()
-        earlier = find_earlier_value(item, self.result, self.snapshot, self.scanner.state)
+        earlier = find_leftover_signal(item, self.result, self.snapshot, self.scanner.state)
         if earlier is not DeploySignal.NONE:
             return earlier
         if self._is_detached_for_deletion(item):
@@ -164,8 +164,8 @@ class FailureSignalFinder:
             return False
         if item.path == (CODE_HASH,):
             return bool(rescan.code_check and rescan.code_check.expected_hash)
-        is_hidden = overlaps(item.path, rescan.resource.unknown_paths)
-        if item.unhashed or is_hidden or any(gap.hides(item.path) for gap in rescan.resource.gaps):
+        is_unknown = overlaps(item.path, rescan.resource.unknown_paths)
+        if item.unhashed or is_unknown or any(gap.hides(item.path) for gap in rescan.resource.gaps):
             return False
         record = rescan.record
         # A rescan does not use the snapshot, so it compared this value only if the version declares it.

@@ -45,13 +45,13 @@ def mark_outdated_values(
     for item in result.differences:
         if item.suppression:
             continue
-        signal = find_earlier_value(item, result, stored, state, hash_property)
+        signal = find_leftover_signal(item, result, stored, state, hash_property)
         if origins.find(result, [item], signal).is_deploy:
             paths.append(item.path)
     return replace(result, outdated_paths=tuple(paths))
 
 
-def find_earlier_value(
+def find_leftover_signal(
     item: Difference,
     result: ResourceScanResult,
     stored: ResourceSnapshot | None,

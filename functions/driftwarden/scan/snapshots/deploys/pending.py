@@ -152,8 +152,8 @@ class PendingDeploy:
             return True
         old = self.stored.deployment
         new = describe_deploy(self.encoder, self.scanner.state.origin, {})
-        is_hidden = overlaps((name,), result.resource.unknown_paths)
-        if old.identity != new.identity or (is_hidden and new.is_updated_since(old)):
+        is_unknown = overlaps((name,), result.resource.unknown_paths)
+        if old.identity != new.identity or (is_unknown and new.is_updated_since(old)):
             return True
         return name in TemplateChange(result.record.resource_type, old, new).changed_properties
 

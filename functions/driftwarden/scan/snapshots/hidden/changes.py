@@ -93,8 +93,8 @@ def _compare_policy_copies(
 def _compare_values(
     result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
-    hidden_now = _index_unknown(result, checker.encoder.baseline.values, checker.scanner)
-    values = _add_possibly_hidden(hidden_now, result, checker.encoder.record, checker.scanner)
+    unknown_now = _index_unknown(result, checker.encoder.baseline.values, checker.scanner)
+    values = _add_possibly_unknown(unknown_now, result, checker.encoder.record, checker.scanner)
     reported_paths = [item.path for item in result.differences]
     keys = {path: hash_value(result.mask_path(Difference(path=path))) for path in values}
     unmatched_keys = stored.keys() - keys.values()
@@ -111,11 +111,11 @@ def _compare_values(
             # other keys, so keep the unmatched ones too.
             if old or (value.change.live is ABSENT and unmatched_keys):
                 for kept_key in sorted(stored.keys() & {key, *unmatched_keys}):
-                    changes.entries[kept_key] = _clear_update(stored[kept_key])
+                    changes.entries[kept_key] = _clear_update_flag(stored[kept_key])
                 changes.hashed_paths.append(path)
                 changes.detects_edit[path] = True
         elif has_live_value(value) or (old and is_removed(value, result)):
-            is_known = not overlaps(path, hidden_now)
+            is_known = not overlaps(path, unknown_now)
             check = checker.check(value, old, result, was_compared_with_template=is_known)
             changes.detects_edit[path] = check.is_hashable
             if check.entry:
@@ -127,23 +127,23 @@ def _compare_values(
     return changes
 
 
-def _clear_update(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
+def _clear_update_flag(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
     """Keep a hash that was not compared, but stop a past stack update from explaining later values."""
     return entry.model_copy(update={"follows_update": False})
 
 
-def _add_possibly_hidden(
-    hidden_now: dict[PropertyPath, HiddenValue],
+def _add_possibly_unknown(
+    unknown_now: dict[PropertyPath, HiddenValue],
     result: ResourceScanResult,
     record: ResourceState,
     scanner: ResourceScanner,
 ) -> dict[PropertyPath, HiddenValue]:
     """Also return the values that are known now, but would not be without a request to AWS."""
-    values = hidden_now
+    values = unknown_now
     if record.without_lookups or get_record_tokens(record):
         offline = resolve_baseline(record.without_lookups or record, scanner.state, OfflineResolver())
         values = _index_unknown(result, offline.values, scanner)
-        values |= {path: item for path, item in hidden_now.items() if not overlaps(path, values)}
+        values |= {path: item for path, item in unknown_now.items() if not overlaps(path, values)}
 
     spec = get_declaration(record.resource_type)
     if spec is None:

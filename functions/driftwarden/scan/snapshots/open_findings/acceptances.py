@@ -40,7 +40,7 @@ def find_accepted_captures(state: StackState) -> dict[str, list[PropertyPath]]:
     return paths
 
 
-def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
+def iter_void_acceptances(state: StackState, result: ResourceScanResult) -> Iterator[str]:
     """Yield the ids of the acceptances that no longer apply to a resource.
 
     Either the template changed at the accepted path, or the path was compared and has its expected value
@@ -66,8 +66,8 @@ def iter_ended(state: StackState, result: ResourceScanResult) -> Iterator[str]:
             # Masked keys are numbered by position, which can change, so look at the whole map.
             path = path[:-1]
         has_hash = overlaps(path, resource.hashed_paths)
-        is_hidden = not has_hash and any(gap.hides(path) for gap in resource.gaps)
-        if is_hidden or overlaps(path, uncompared):
+        is_unread = not has_hash and any(gap.hides(path) for gap in resource.gaps)
+        if is_unread or overlaps(path, uncompared):
             continue  # The value was not compared, so the lack of a difference proves nothing.
         if not any(differing.find(record.logical_id, record.resource_type, path)):
             yield item.id

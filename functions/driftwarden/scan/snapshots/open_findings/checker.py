@@ -168,7 +168,7 @@ class OpenFindingChecker:
 
         located = group_by(findings, ResourceLocator(scanner).find_resource)
         departed = located.pop(None, ())
-        self.ends = {finding.key: self._end_departed(finding) for finding in departed}
+        self.ends = {finding.key: self._close_departed(finding) for finding in departed}
         self._findings = located
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
@@ -208,7 +208,7 @@ class OpenFindingChecker:
             # An addition is no part of the values that a snapshot has.
             if finding.path and finding.is_confirmed and finding.kind is not Kind.ADDITION:
                 live = check_live_value(result, finding, self._hasher, index)
-                if not self._decider.find_end_by_live_change(result, finding, live):
+                if not self._decider.find_closure_by_live_change(result, finding, live):
                     paths.append(live.path)
         return paths
 
@@ -277,14 +277,14 @@ class OpenFindingChecker:
         for finding in findings:
             reported = list(index.find(name, result.record.resource_type, parse_path(finding.path)))
             decision = self._decider.decide(result, finding, reported)
-            if decision.end:
-                self.ends[finding.key] = decision.end
+            if decision.closure:
+                self.ends[finding.key] = decision.closure
             # A scan that is not strict must agree with `cdkd drift`.
             elif decision.retained and self._scanner.policy.strict:
                 retained.append(decision.retained)
         return retained
 
-    def _end_departed(self, finding: TrackedFinding) -> FindingEnd:
+    def _close_departed(self, finding: TrackedFinding) -> FindingEnd:
         """Return the closure of a finding whose physical resource was removed from the stack, or replaced.
 
         The resource may still exist, so an edited value counts as possibly still live.

@@ -124,7 +124,7 @@ class EvidenceBuilder:
         live_hash = hash_live_value(self.hasher, case.result.record, path, value)
         seen = replace(seen, hash=live_hash or seen.hash, is_unproven=True)
         if encoder.is_secret(path, value):
-            seen = _hide_values(seen)
+            seen = _mask_values(seen)
 
         is_unchanged = not case.live.is_changed or _has_masked_value(finding, value, live_hash)
         expected = _recall_expected(seen, value)
@@ -169,7 +169,7 @@ class EvidenceBuilder:
         seen = self._observe(result, item, masked_path, value)
         expectation = self.expectations.build(result, masked_path)
         at_path = unclaimed.get(format_path(masked_path))
-        has_new_details = _completes(seen, at_path)
+        has_new_details = _only_adds_details(seen, at_path)
         is_same_edit = _has_same_edit(seen, expectation, at_path)
         previous = self._claim_previous(
             result, item, unclaimed, masked_path=masked_path, value=value, live_hash=seen.hash
@@ -332,7 +332,7 @@ def _claim_masked_path(
     return None
 
 
-def _completes(seen: Observation, finding: TrackedFinding | None) -> bool:
+def _only_adds_details(seen: Observation, finding: TrackedFinding | None) -> bool:
     """Return whether an unmanaged child is listed as in the last scan, which could not read its details.
 
     Details that appear now are then not a new edit.
@@ -360,7 +360,7 @@ def _recall_expected(seen: Observation, live_value: Any) -> Any:
     return ABSENT
 
 
-def _hide_values(seen: Observation) -> Observation:
+def _mask_values(seen: Observation) -> Observation:
     """Remove the expected value and the unkeyed hashes from an observation whose value is now a secret.
 
     For example, the template may have moved the value into a `NoEcho` parameter.

@@ -5,7 +5,7 @@
 is lost, a new snapshot may expect 60. In both cases, her finding must stay open.
 
 An *expectation* is a set of hashes of where the expected value came from (`expectations.py`), so equal hashes
-mean the same expected value. In names, a declared value is "hidden" if it is unknown or masked.
+mean the same expected value.
 """
 
 from __future__ import annotations
@@ -101,13 +101,13 @@ class UnreportedFinding:
         if path == (CODE_HASH,) and check and check.expected_hash:
             return bool(check.expected_hash == self.live.value)
         declared = get_enclosing_value(self.finding.type, self._resolve(self.result.record), path)
-        if _is_hidden(declared) or any(gap.hides(path) for gap in self.result.resource.gaps):
+        if _is_unknown_or_masked(declared) or any(gap.hides(path) for gap in self.result.resource.gaps):
             return False
 
         if declared is not ABSENT:
             return self._has_same_expectation() or self._has_declared_value(declared)
         is_known = self._has_same_expectation() or self._has_implied_value()
-        return is_known and not self._relies_on_hidden_attachment()
+        return is_known and not self._relies_on_unknown_attachment()
 
     @property
     def _is_captured_by_cdkd(self) -> bool:
@@ -166,7 +166,7 @@ class UnreportedFinding:
         was_declared = bool(self.before.declared) or any(prop.is_resource_tags for prop in props)
         return is_off and (was_declared or not self.finding.evidence.from_snapshot)
 
-    def _relies_on_hidden_attachment(self) -> bool:
+    def _relies_on_unknown_attachment(self) -> bool:
         """Return whether the value matches only because another resource attaches an unknown value.
 
         For example, a policy resource with a `NoEcho` name could be any of a role's inline policies. To find
@@ -177,14 +177,14 @@ class UnreportedFinding:
         if self.live.value is ABSENT or not self.now.attachments:
             return False
 
-        def is_hidden(other: ResourceState) -> bool:
-            return _is_hidden(self._resolve(replace(other, cdkd_capture=None)))
+        def is_unknown(other: ResourceState) -> bool:
+            return _is_unknown_or_masked(self._resolve(replace(other, cdkd_capture=None)))
 
         if not any(
-            may_attach(other, record) and is_hidden(other) for other in scanner.state.records.values()
+            may_attach(other, record) and is_unknown(other) for other in scanner.state.records.values()
         ):
             return False
-        result = scan_without(scanner, record, is_hidden)
+        result = scan_without(scanner, record, is_unknown)
         paths = (item.path for item in result.differences if not item.suppression)
         return result.live is None or overlaps(self.live.path, paths)
 
@@ -231,5 +231,5 @@ def _find_initial_value(resource_type: str, live: Properties, path: PropertyPath
     return get_element(resource_type, {path[0]: top_level}, path)
 
 
-def _is_hidden(declared: Any) -> bool:
+def _is_unknown_or_masked(declared: Any) -> bool:
     return contains_unknown(declared) or MASK in iter_strings(declared)

@@ -66,7 +66,7 @@ def test_undeclared_value_is_ignored_when_the_setting_changes(
 
 
 @pytest.mark.parametrize(
-    ("changes", "name", "value", "is_hidden", "evidence"),
+    ("changes", "name", "value", "is_unknown", "evidence"),
     [
         (REDECLARED, TIMEOUT, 1, False, "PROPERTY_CHANGED"),
         ({"declared": "2"}, TIMEOUT, 1, False, "NONE"),
@@ -82,10 +82,10 @@ def test_undeclared_value_is_ignored_when_the_setting_changes(
     ],
 )
 def test_evidence_that_a_deploy_replaced_the_value(
-    changes: Any, name: str, value: Any, evidence: str, *, is_hidden: bool
+    changes: Any, name: str, value: Any, evidence: str, *, is_unknown: bool
 ) -> None:
     live = LiveValue((name,), value, is_changed=True)
-    found = find_deploy_signal(BEFORE, replace(BEFORE, **changes), live, is_hidden=is_hidden)
+    found = find_deploy_signal(BEFORE, replace(BEFORE, **changes), live, is_unknown=is_unknown)
     assert found is DeploySignal[evidence]
 
 
