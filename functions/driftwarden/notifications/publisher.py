@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from driftwarden.core.errors import NoSubscriber
 from driftwarden.core.grouping import group_by
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route
@@ -86,13 +87,17 @@ class Publisher:
         return Published(sent, received_incidents, chat)
 
     def close_incidents(
-        self, ended_members: Mapping[str, list[IncidentMember]], opened: Mapping[str, Incident]
+        self,
+        ended_members: Mapping[str, list[IncidentMember]],
+        opened: Mapping[str, Incident],
+        stacks: Collection[StackId],
     ) -> dict[str, list[IncidentMember]]:
         """Publish the end of each incident that has no member left.
 
         Args:
             ended_members: The members that have ended, by the name of their incident.
             opened: The incidents of this delivery's urgent messages, which can add members.
+            stacks: The stacks of this delivery. Their finding histories show why an incident closes.
 
         Returns:
             `ended_members` without the incidents whose end could not be published, so that it stays due.
@@ -103,7 +108,7 @@ class Publisher:
         for name, members in ended_members.items():
             try:
                 if name not in still_open:
-                    self._publish_end(name)
+                    self._publish_end(name, members, stacks)
                 removable[name] = members
             except Exception as error:
                 self.errors.add_publish_error(error)
@@ -124,13 +129,16 @@ class Publisher:
         publish_notification(context.clients, topic, alarm.render_start(document))
         return has_pager
 
-    def _publish_end(self, incident: str) -> None:
+    def _publish_end(self, incident: str, members: list[IncidentMember], stacks: Collection[StackId]) -> None:
         from driftwarden.notifications.alert.alarm import Alarm
+        from driftwarden.notifications.alert.incident_closure import explain_closure
+        from driftwarden.notifications.alert.loader import AlertLoader
         from driftwarden.notifications.sinks.sns import publish_notification
 
         topic = self.context.topics[Route.URGENT]
         alarm = Alarm(self.context.deployment, incident, topic, self.now)
-        publish_notification(self.context.clients, topic, alarm.render_end())
+        reasons = explain_closure(members, stacks, self.sender_facts, AlertLoader(self.context))
+        publish_notification(self.context.clients, topic, alarm.render_end(reasons))
 
     def _publish_alert(self, message: Message, chat: ChatResult) -> None:
         from driftwarden.notifications.alert.build import build_alert_document

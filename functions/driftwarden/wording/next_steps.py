@@ -14,7 +14,7 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import get_schema
 
 REPAIR_ADVICE: Final = (
-    "CloudFormation reports {status}, so undo the change by hand, or repair the stack first"
+    "CloudFormation reports {status}, so undo the change manually, or repair the stack first"
 )
 
 
@@ -65,10 +65,10 @@ def iter_deletion_steps(
         recreate = advice.recreate_nested
     else:
         recreate = advice.recreate.format(stack=stack.name)
-    text = f"A deploy alone does not recreate a deleted resource. {recreate}"
+    text = f"A stack update alone does not recreate a deleted resource. {recreate}"
     declarations = filter(None, map(get_declaration, resource_types))
     if any(item.has_data or item.restore or item.undelete for item in declarations):
-        text += ". Its data does not come back"
+        text += ". Recreating the resource does not restore its data"
     yield NextStep(text)
 
     # A drift-aware change set sees only the types that have a read handler.

@@ -159,7 +159,7 @@ class TestKnownTool:
         shop.fleet.wait(1 / 60)
         shop.release(67)
         assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
-        assert "earlier writer: role Intruder" in " ".join(run("status").out.split())
+        assert "earlier write by role Intruder" in " ".join(run("status").out.split())
 
     @pytest.mark.parametrize("late", [0, 15])
     def test_release_that_copies_a_revision_from_before_the_last_scan_alerts(
@@ -190,7 +190,7 @@ class TestKnownTool:
     def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
         shop.release(66, late=NEVER)
         assert shop.scan() == ""
-        assert "The author is unknown" in shop.run(50)
+        assert "It is unknown who made the edit" in shop.run(50)
 
     def test_alert_does_not_wait_for_a_daily_run(self, shop: Shop) -> None:
         shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
@@ -500,7 +500,7 @@ class TestIgnoreCommand:
         return command
 
     def test_command_writes_one_rule(self, shop: Shop, command: list[str]) -> None:
-        assert run(*command, "--yes").out.count("Role Release is the confirmed author.") == 1
+        assert run(*command, "--yes").out.count("solely to role Release.") == 1
         (rule,) = parse_rules(shop.account.objects["ignore.toml"].decode())
         assert (rule.stack, rule.logical_id, rule.path) == ("Web", "Service", ("TaskDefinition",))
         assert "already has" in run(*command, "--yes").out
@@ -525,7 +525,7 @@ class TestIgnoreCommand:
         worse = find_command(shop.run(), "ignore")
         result = run(*command, "--yes")
         assert "max_severity = 'medium'" in result.out
-        assert "does not hide the finding's present high value" in result.err
+        assert "will not suppress the finding's current high value" in result.err
         assert "max_severity = 'high'" in run(*worse, "--yes").out
 
     def test_pasted_command_without_a_role_refuses_a_worse_value(self, shop: Shop) -> None:
@@ -598,7 +598,7 @@ class TestIgnoreCommand:
 
     def test_preview_of_accept_names_the_author(self, command: list[str]) -> None:
         assert (
-            "Role Release is the confirmed author"
+            "CloudTrail attributes this change solely to role Release"
             in run("accept", command[1], "--reason", "fine", "--yes").out
         )
 

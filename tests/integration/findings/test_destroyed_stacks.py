@@ -29,7 +29,7 @@ def test_destroyed_stack_alerts_once(stack: WatchedStack, only: str) -> None:
         False,
     )
     assert only or [entry["logicalId"] for entry in alert["unverified"]] == ["Group"]
-    assert "The stack was destroyed" in stack.messages[0]["email"]
+    assert "The stack was deleted. Retained" in stack.messages[0]["email"]
     for hours in (0, 5, 24 * 8):
         stack.wait(hours)
         assert (stack.scan(), stack.response["destroyed"]) == ([], True)

@@ -95,7 +95,7 @@ class TestLayers:
         functions.scan(Api=[AGENT, TRACER])
         (alert,) = functions.scan(Api=[AGENT, TRACER, BACKDOOR])
         assert list_new_paths([alert]) == [get_path(BACKDOOR)]
-        assert f"Other accounts: {STRANGER}." in alert["text"]
+        assert f"Other AWS accounts in the live value: {STRANGER}." in alert["text"]
         assert "`trusted_accounts`" in alert["text"]
         functions.scan(Api=[AGENT, TRACER])
         assert functions.pager.counts == (2, 1)
@@ -156,7 +156,7 @@ class TestTrustedAccount:
         functions.scan()
         layers = [AGENT.replace(VENDOR, account) for account in (*vendors, STRANGER)]
         (alert,) = functions.scan(Web=[TOOLS, OWN, *layers])  # A reordered list is one finding.
-        assert f"Other accounts: {STRANGER}." in alert["text"]
+        assert f"Other AWS accounts in the live value: {STRANGER}." in alert["text"]
 
     def test_entry_that_returns_pages_again(self, functions: Functions) -> None:
         for _ in range(2):

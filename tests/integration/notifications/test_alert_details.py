@@ -148,7 +148,7 @@ class TestAuthor:
     def test_late_author_is_not_called_unknown(self, fleet: CreationFleet) -> None:
         set_rule(fleet, "Intruder", "0.0.0.0/0", 22)
         (alert,) = [alert for alert in fleet.run(5 / 60) if alert["topic"] == "alerts"]
-        assert "The author is not known yet" in alert["text"]
+        assert "It is not known yet who made the edit" in alert["text"]
         assert "unknown" not in alert["text"]
         assert "and then run `explain`: driftwarden scan Web --account" in alert["text"]
 

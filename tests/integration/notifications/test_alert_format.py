@@ -135,7 +135,7 @@ def test_alert_has_the_values_of_the_history_if_the_report_is_unreadable(fleet: 
     fleet.account.fault = "GetObject reports/"
     (alert,) = fleet.run()
     assert "30 -> 5" in alert["text"]
-    assert "Its report could not be read." in alert["text"]
+    assert "the scan's report could not be read." in alert["text"]
 
 
 @pytest.mark.parametrize("stacks", [STACKS[:1], STACKS[:2]], ids=["one stack", "group"])
@@ -145,7 +145,7 @@ def test_alert_names_the_stack_and_the_cause_if_the_history_is_unreadable(
     monkeypatch.setattr("driftwarden.notifications.alert.loader.AlertLoader._index_history", lambda *_: None)
     fleet.edit(*stacks, Policy=PUBLIC)
     (alert,) = fleet.run()
-    for text in ("CRITICAL", "Shop0", "SQS::Queue QueuePolicy", "record of findings could not be read"):
+    for text in ("CRITICAL", "Shop0", "SQS::Queue QueuePolicy", "finding history could not be read"):
         assert text in alert["text"]
 
 
@@ -158,5 +158,5 @@ def test_first_email_counts_all_stacks_after_a_late_confirmation(new_fleet: Shop
     (alert,) = new_fleet.run()
     assert alert["text"].startswith(
         "Driftwarden now watches 7 stacks of 1 account in fleet all. "
-        "The first scan found 1 medium in 1 of them."
+        "The first scan reported 1 finding (1 medium) in 1 stack."
     )

@@ -99,7 +99,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
         alert, sent, email = scan(stack, **event)
         assert sent == f"{subject}; 1 critical open"
         assert alert.get("severity", "info") == subject.split()[0].lower()
-        assert ("Also open: 1 critical." in email, "tcp:22" in email) == (True, False)
+        assert ("Other open edits in this stack: 1 critical." in email, "tcp:22" in email) == (True, False)
     stack.deny_state()
     assert (
         scan(stack)[1] == "HIGH [failed] Shop us-east-1: the scan failed (access was denied); 1 critical open"
@@ -163,7 +163,7 @@ def test_printed_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedSta
     stack.live["Queue"] = 30
     alert, _, email = scan(stack)
     assert (alert["kind"], alert["scan"]["suppressed"]) == ("resolved", {"critical": 1})
-    assert ("Not counted as drift: 1 critical." in email, "No action" in email) == (True, False)
+    assert ("not count as drift: 1 critical." in email, "No action" in email) == (True, False)
     for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
         output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
         assert re.search(rf"accepted by {CALLER}\b.*critical", output), options

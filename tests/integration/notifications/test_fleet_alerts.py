@@ -58,7 +58,7 @@ class TestGrouping:
         )
         assert json.loads(group["attributes"]["stack"]) == STACKS
         assert (lone["stack"], lone["severity"], "grouping" in lone) == ("Shop1", "medium", False)
-        assert all(text in lone["text"] for text in ("30 -> 5", "revert request", "Also open: 1 critical"))
+        assert all(text in lone["text"] for text in ("30 -> 5", "revert request", "this stack: 1 critical"))
         assert fleet.run() == []
 
     def test_other_value_is_the_first_example(self, fleet: Shops) -> None:
@@ -80,7 +80,7 @@ class TestGrouping:
             fleet.subscribe(stack, destination=f"{STRANGER if number == 5 else ARCHIVE}{number}")
         (alert,) = fleet.run()
         heading, _title, stack, *_ = alert["text"].splitlines()
-        assert (heading.endswith("Other accounts: 999988887777, 444455556666."), "Shop5" in stack) == (
+        assert (heading.endswith("in the live values: 999988887777, 444455556666."), "Shop5" in stack) == (
             True,
             True,
         )
@@ -322,14 +322,14 @@ class TestEvents:
         self.start_burst(fleet)
         fleet.subscribe("Shop5", destination=STRANGER)
         (alert,) = fleet.send_event("Shop5", "Logs", seconds=300)
-        assert "Other accounts: 999988887777, 444455556666." in alert["text"]
+        assert "in the live values: 999988887777, 444455556666." in alert["text"]
 
     def test_held_edit_that_is_undone_keeps_its_severity(self, fleet: Shops) -> None:
         self.start_burst(fleet)
         del fleet.account.get("Shop4", "Logs")["SubscriptionFilters"]
         (alert,) = fleet.send_event("Shop4", "Logs")
         assert alert["subject"].startswith("CRITICAL [ended] Shop4 us-east-1: has ended: ")
-        assert all(text in alert["text"] for text in ("444455556666", "It has ended: the live value matches"))
+        assert all(text in alert["text"] for text in ("444455556666", "was sent: the live value matches"))
         assert summarize(fleet.run()) == [("drift", "critical", 3)]
 
     def test_held_edit_that_becomes_harmless_keeps_its_severity(self, fleet: Shops) -> None:
@@ -440,7 +440,9 @@ class TestInventory:
         assert new_fleet.account.response["totals"]["byLevel"]["critical"] == 3
 
     def test_says_that_the_daily_digest_only_counts_critical_findings(self, inventory: Alert) -> None:
-        assert "The digest counts the critical ones daily, and lists all of them weekly." in inventory["text"]
+        assert (
+            "The digest counts critical findings daily, and lists all findings weekly." in inventory["text"]
+        )
 
     @pytest.mark.usefixtures("inventory")
     def test_findings_are_not_alerted_again_until_their_value_changes(self, new_fleet: Shops) -> None:

@@ -154,5 +154,5 @@ def test_end_after_a_deploy_quotes_no_value(stack: WatchedStack) -> None:
 def test_email_and_status_page_give_the_same_reason_for_a_missing_author(stack: WatchedStack) -> None:
     email = set_timeout(stack, 41, fault="LookupEvents")
     for text in (email, read_status_page(stack)):
-        assert "The author is unknown, because " in text
+        assert "It is unknown who made the edit, because " in text
         assert "InternalError" in text

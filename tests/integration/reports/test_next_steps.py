@@ -84,7 +84,7 @@ def test_replaced_code_can_be_explained_and_accepted_but_not_reverted(
     assert ("were not checked" in blind.out, "No action" in blind.out) == (True, False)
     invoke(*find_command(text, "accept"), "--yes")
     assert get_changes(shop.scan()) == {}
-    assert "above are hidden" in run("explain", "Shop", "Worker").out
+    assert "above are suppressed" in run("explain", "Shop", "Worker").out
 
 
 def test_commands_name_the_deployment_and_offer_only_an_existing_gate(
@@ -136,7 +136,8 @@ def test_deleted_table_gets_the_same_advice_everywhere(queue: ShopStack) -> None
     results = (run(*find_command(alert.text, "explain")), drift("--revert", "-y"), drift("--accept", "-y"))
     for text in (alert.json, *(result.output for result in results)):
         assert all(
-            part in text for part in ("cdkd orphan Shop/", "RestoreTableFromBackup", "does not come back")
+            part in text
+            for part in ("cdkd orphan Shop/", "RestoreTableFromBackup", "does not restore its data")
         )
 
 

@@ -390,7 +390,7 @@ class TestMissingAuthor:
         alerts = stacks.scan("Blog", "Wiki")
         assert len(alerts) == 2
         for alert in alerts:
-            assert "The author is unknown, because the edit was made before the first scan." in alert["text"]
+            assert "who made the edit, because the edit was made before the first scan." in alert["text"]
             assert "CloudTrail" not in alert["text"]
 
 
@@ -407,7 +407,7 @@ class TestKnownAuthors:
     def test_first_alert_about_a_tool_says_where_its_repeats_go(self, stacks: ListedStacks) -> None:
         stacks.set_timeout("Shop", 45, "Tuner")
         (alert,) = stacks.scan("Shop")
-        assert "Repeats of such an edit by role Tuner go to the daily digest." in alert["text"]
+        assert "changes by role Tuner to VisibilityTimeout of Queue go to the daily digest." in alert["text"]
 
     def test_author_below_high_is_known_in_all_stacks(self, stacks: ListedStacks) -> None:
         for name in NAMES:

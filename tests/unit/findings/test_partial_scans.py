@@ -164,7 +164,7 @@ def test_alert_lists_scope_and_other_open_findings(
         "drift",
         "new",
         ["Bucket"],
-        ["Also open: 1 high."],
+        ["Other open edits in this stack: 1 high."],
     )
 
 

@@ -169,7 +169,7 @@ def test_longest_alert_about_one_finding_in_another_account(
         timeline.apply(report).document.model_copy(update={"notes": ["counts and conditions"]})
     )
     assert alert.subject == "HIGH [drift] Shop 111122223333 us-east-1: versioning is disabled (Bucket)"
-    assert "Run these in account 999999999999" in alert.text
+    assert "Run these commands in account 999999999999" in alert.text
     assert len(alert.text.splitlines()) <= 17
 
 
@@ -277,7 +277,7 @@ def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding
     ]
     notification = _require_alert(document(*many, ref=StackRef("é" * 5_000, "é" * 5_000, SourceKind.CDKD)))
     assert _measure_size(notification) < SNS_LIMIT
-    assert "more in the report" in notification.text
+    assert "more items in the report" in notification.text
 
 
 def test_many_children_are_summarized_and_a_new_one_is_named(
@@ -291,7 +291,7 @@ def test_many_children_are_summarized_and_a_new_one_is_named(
         changes = timeline.apply(report)
     payload = json.loads(changes.document.to_json())
     assert (payload["updates"], payload["findings"][0]["path"]) == ({"new": 1}, "Records.r100")
-    assert payload["notes"] == ["Also open: 100 medium."]
+    assert payload["notes"] == ["Other open edits in this stack: 1 medium."]
     assert format_email(payload).splitlines()[2] == "  Records.r100: (not set) -> 100"
 
 
@@ -390,7 +390,7 @@ class TestSeverity:
     ) -> None:
         text = self.make_alert(document, finding).text
         assert "\nAPI activity is no longer logged.\n" in text
-        assert "Not compared: 1." not in text
+        assert "not fully compared: 1." not in text
         assert "critical drift could be missed" in text
 
 
@@ -398,3 +398,10 @@ def test_long_headline_loses_whole_clauses_before_its_resource() -> None:
     headline = Headline("Timeout is now 5, not 10 as in the template, and 1 more", "Api")
     assert headline.format(50) == "Timeout is now 5, not 10 as in the template (Api)"
     assert headline.format(30) == "Timeout is now 5 (Api)"
+
+
+@pytest.mark.parametrize("label", ["REOPENS ACCESS, undo", "REOPENS ACCESS, RESTARTS, still to undo"])
+def test_long_stack_name_does_not_push_the_verb_out_of_a_subject(label: str) -> None:
+    headline = Headline(f"{label}: the policy denies everyone all access")
+    subject = format_subject("critical", "revert", 90 * "S", headline, "999999999999 ap-southeast-2")
+    assert f" ap-southeast-2: {label}: " in subject

@@ -45,7 +45,7 @@ def test_email_and_chat_name_50_edits_of_four_findings(alert_about: AlertFactory
     chat = json.loads(build_chat_message(AlertDocument.model_validate_json(alert.json)))
     for text in (alert.text, chat["content"]["description"]):
         assert [name for name in names if name not in text] == []
-    assert "more in the report" not in alert.text
+    assert " in the report" not in alert.text
 
 
 def test_edit_that_is_shown_in_full_is_not_named_again(alert_about: AlertFactory) -> None:
@@ -57,7 +57,7 @@ def test_edit_that_is_shown_in_full_is_not_named_again(alert_about: AlertFactory
 def test_medium_edits_are_only_counted(alert_about: AlertFactory) -> None:
     alert = alert_about(list_names(7), (Difference(path=("Timeout",), expected=3, live=4),))
     assert "Bucket006" not in alert.text
-    assert "... and 2 more in the report." in alert.text
+    assert "... and 2 more findings in the report." in alert.text
 
 
 @pytest.mark.slow

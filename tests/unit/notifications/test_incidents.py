@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import AccountFacts, Facts
@@ -218,6 +219,44 @@ def test_delivery(
     assert bool(deliver(scope, updates, RUN, sender.context).unreported_errors) is bool(failing)
     assert list_states(sender) == states
     assert [len(incident.members) for incident in scope.load().content.sent.incidents.values()] == members
+
+
+CLOSURES: Final = {
+    "fixed": (make_history(FIXED), "Policy of Queue in stack A: the live value matches the expected value"),
+    "accepted": (make_history(ACCEPTED), "a person accepted the live value. This is not a fix"),
+    "lowered": (make_history(LOWERED), "still open, but its severity is now high."),
+    "stack deleted": (make_history(EXPOSED, destroyed_at=NOW), "the stack was deleted."),
+    "no longer scanned": (make_history(EXPOSED), "cannot confirm a fix"),
+    "scan works": (make_history(replace(FAILED, state=FindingState.RESOLVED)), "Stack A: the scan works"),
+    "scan still fails": (make_history(FAILED), "cannot confirm a fix"),
+    "outage": (make_history(make_problem(key=ID, ended_at=NOW)), "has cleared. Scans have resumed or"),
+}
+
+
+def close_incident(history: Facts, sent: SentLog) -> str:
+    sender = MemorySender(Route.URGENT)
+    sender.store(history)
+    deliver(sender.store(AccountFacts(sent=sent)), [], RUN, sender.context)
+    (request,) = sender.published
+    return str(request["Message"])
+
+
+@pytest.mark.parametrize(("history", "reason"), CLOSURES.values(), ids=CLOSURES)
+def test_closure_names_the_actual_cause(history: Facts, reason: str) -> None:
+    assert reason in close_incident(history, make_incident(A))
+
+
+def test_closure_of_a_one_time_event_claims_no_fix() -> None:
+    assert "does not mean that the event was undone" in close_incident(make_history(), BRIEF)
+
+
+@pytest.mark.parametrize(("error", "text"), [(PublishError("Denied."), "be read"), (KeyError(), "be shown")])
+def test_incident_closes_even_if_its_cause_cannot_be_read(error: Exception, text: str) -> None:
+    sender = MemorySender(Route.URGENT)
+    context = replace(sender.context, load_history=Mock(side_effect=error))
+    deliver(sender.store(AccountFacts(sent=make_incident(A))), [], RUN, context)
+    assert list_states(sender) == "OK"
+    assert f"could not {text}" in sender.published[0]["Message"]
 
 
 @pytest.mark.parametrize(("is_saved", "failing"), [(False, ()), (True, ("scope",))])

@@ -254,13 +254,13 @@ def test_stack_that_was_not_scanned(fields: dict[str, Any], level: Any, kind: st
         (
             [NEW, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
             "",
-            "it is open; 2 updates in 1 stack",
+            "it is open; 2 items in 1 stack",
         ),
         ([NEW, make_update(cause=TAG, stack=B)], "inventory", "it is open; 2 findings in 2 stacks"),
         (
             [PROBLEM, replace(PROBLEM, cause=FLEET._replace(level=LOW))],
             "",
-            "a region is denied; 2 updates",
+            "a region is denied; 2 items",
         ),
         ([ACCEPTANCE], "cause", "Queue Policy accepted in 1 stack of 1 account"),
         ([make_update("transient")], "cause", "has ended: it is open in 1 stack of 1 account"),
@@ -295,7 +295,7 @@ def test_other_updates_are_counted(change: Any, counts: str) -> None:
         ([PROBLEM], {"grouping": "inventory"}, "Driftwarden now watches", 1),
         ([NEW], {"grouping": "overflow"}, f"Account {A.account} has more than", 1),
         ([PROBLEM], {"grouping": "overflow"}, "", 0),
-        ([NEW], {"grouping": "reminder"}, "Reminder. Still open: 1 high.", 1),
+        ([NEW], {"grouping": "reminder"}, "Reminder. Still open: 1 finding (1 high).", 1),
     ],
 )
 def test_introduction(
@@ -310,10 +310,15 @@ def test_introduction(
     ("update", "findings", "scan", "notes"),
     [
         (NEW, [OPEN], CLEAN, []),
-        (NEW, [OPEN, make_other(LOW)], CLEAN, ["Also open: 1 low."]),
-        (NEW, [OPEN, make_other(LOW, state=FindingState.ACCEPTED)], CLEAN, ["Not counted as drift: 1 low."]),
-        (NEW, [OPEN], make_scan(make_unread_queue()), ["Not compared: 1."]),
-        (NEW, [OPEN], make_scan(make_queue(), **DEPLOYING), ["A deploy was running."]),
+        (NEW, [OPEN, make_other(LOW)], CLEAN, ["Other open edits in this stack: 1 low."]),
+        (
+            NEW,
+            [OPEN, make_other(LOW, state=FindingState.ACCEPTED)],
+            CLEAN,
+            ["Suppressed findings, which do not count as drift: 1 low."],
+        ),
+        (NEW, [OPEN], make_scan(make_unread_queue()), ["Resources that were not fully compared: 1."]),
+        (NEW, [OPEN], make_scan(make_queue(), **DEPLOYING), ["A stack update was running during the scan."]),
         (NEW, [OPEN], make_scan(make_queue(), **ONLY_QUEUE, warnings=["Slow."]), []),
         (ENDED, [RESOLVED], CLEAN, []),
         (
@@ -327,7 +332,7 @@ def test_introduction(
             NEW,
             [OPEN],
             make_scan(destroyed=True),
-            ["The stack was destroyed. Retained resources may still have drift."],
+            ["The stack was deleted. Retained resources may still have drift."],
         ),
     ],
 )
@@ -335,9 +340,27 @@ def test_notes(update: Update, findings: list[TrackedFinding], scan: ScanReport,
     assert build([update], findings, scan).notes == notes
 
 
+@pytest.mark.parametrize("grouping", ["", "cause"])
+def test_digest_note_names_only_the_changes_that_go_to_the_digest(grouping: str) -> None:
+    routine = make_update(cause=TAG, id="other", new_automated_roles=("role Tuner",))
+    critical = make_update(cause=DRIFT._replace(level=CRITICAL))
+    alert = build([critical, routine], [make_finding(CRITICAL), make_other(LOW)], grouping=grouping)
+    assert alert.notes == [
+        "Further low-severity changes by role Tuner to Policy of Other go to the daily digest. "
+        "Critical changes still alert."
+    ]
+
+
+def test_other_open_findings_of_one_edit_count_once() -> None:
+    settings = [replace(make_other(), key=name, path=name) for name in "ABCD"]
+    alert = build([make_update(cause=TAG)], [make_finding(LOW), *settings])
+    assert alert.subject.endswith("; 1 high open")
+    assert alert.notes == ["Other open edits in this stack: 1 high."]
+
+
 REVIEW = "Details of the finding in the subject"
 UI = "Open in a browser"
-OVERVIEW = ["All open findings", f"Run these in account {A.account}"]
+OVERVIEW = ["All open findings", f"Run these commands in account {A.account}"]
 
 
 @pytest.mark.parametrize(
@@ -347,10 +370,10 @@ OVERVIEW = ["All open findings", f"Run these in account {A.account}"]
         (NEW, [OPEN], "inventory", [REVIEW, UI, *OVERVIEW]),
         (NEW, None, "", OVERVIEW),
         (make_update("transient"), [OPEN], "cause", OVERVIEW),
-        (PROBLEM, [], "", ["Check the deployment", *OVERVIEW]),
+        (PROBLEM, [], "", ["Check the Driftwarden deployment", *OVERVIEW]),
         (ENDED, [RESOLVED], "", ["Status"]),
         (STACK_NOTICE, [], "", ["Status"]),
-        (ACCEPTANCE, [ACCEPTED], "", ["Status", "Withdraw", UI]),
+        (ACCEPTANCE, [ACCEPTED], "", ["Status", "Withdraw the acceptance", UI]),
     ],
 )
 def test_commands(update: Update, findings: Any, grouping: str, labels: list[str]) -> None:
@@ -363,7 +386,8 @@ def test_commands(update: Update, findings: Any, grouping: str, labels: list[str
 def test_suppression_is_withdrawn_by_its_own_command(state: FindingState, verb: str) -> None:
     status, withdraw, _ui = build([ACCEPTANCE], [replace(OPEN, state=state)]).next_steps
     assert status.endswith("--all")
-    assert withdraw.startswith(f"Withdraw: driftwarden {verb} ")
+    assert withdraw.startswith("Withdraw the ")
+    assert f": driftwarden {verb} " in withdraw
 
 
 @pytest.mark.parametrize(
@@ -407,7 +431,7 @@ def test_commands_for_another_account_need_a_role(account: str, needs_role: bool
         (
             "s3://state/cdkd/_driftwarden/rules.toml",
             "corruptObject",
-            "its record was replaced",
+            "Driftwarden's record of its rules was replaced",
             " --source cdkd --state-bucket state --state-prefix cdkd",
         ),
     ],

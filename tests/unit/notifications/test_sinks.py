@@ -131,7 +131,7 @@ class TestDeliveryFailure:
         drift, failure = sorted(scan.receive_alerts(), key=lambda alert: alert["kind"])
         assert (drift["kind"], failure["kind"]) == ("drift", "undelivered")
         (problem,) = failure["problems"]
-        assert "failed with 1 pending" in problem["message"]
+        assert "The next scan retries 1 finding." in problem["message"]
         assert "Enable Security Hub CSPM" in problem["message"]
         assert scan.get_hub_findings() == []
         assert scan(make_drifted()).problems == ()

@@ -112,11 +112,19 @@ def test_change(fields: dict[str, Any], expected: list[str]) -> None:
 @pytest.mark.parametrize(
     ("fields", "title", "sentence"),
     [
-        ({}, "HIGH  summary", "Found T1. The author is unknown."),
-        ({"state": FindingState.UNKNOWN}, "HIGH  summary", "The last scan could not check it."),
+        ({}, "HIGH  summary", "Found T1. It is unknown who made the edit."),
+        (
+            {"state": FindingState.UNKNOWN},
+            "HIGH  summary",
+            "The last scan could not check whether this drift still exists.",
+        ),
         ({"state": FindingState.REMOVED, "remains_live": True}, "HIGH, not fixed  summary", "Risky."),
-        ({"update": "transient", "seen_at": EPOCH}, "HIGH  summary", "It has ended: undone."),
-        ({"other_accounts": ["2"]}, "HIGH  summary", "Risky. Other accounts: 2."),
+        (
+            {"update": "transient", "seen_at": EPOCH},
+            "HIGH  summary",
+            "That ended before this alert was sent: undone.",
+        ),
+        ({"other_accounts": ["2"]}, "HIGH  summary", "Risky. Other AWS accounts in the live value: 2."),
         (
             {"status": set_author(certainty="resource only", others=("bob",)), "is_author_late": True},
             "HIGH  summary",
@@ -170,6 +178,18 @@ def test_entry_is_as_certain_as_its_least_certain_finding() -> None:
     assert "Probably by alice, T2, with Put." in format_findings(*findings)
 
 
+@pytest.mark.parametrize(
+    ("certainty", "notes"),
+    [("exact", []), ("operation", ["Probably by"]), ("resource only", ["Possibly by"])],
+)
+def test_uncertain_attribution_is_explained_once(certainty: str, notes: list[str]) -> None:
+    findings = [
+        make_finding(id=name, logical_id=name, status=set_author(certainty=certainty)) for name in "AB"
+    ]
+    lines = format_body(make_document(findings=findings))
+    assert [line.split('"')[1] for line in lines if " means that " in line] == notes
+
+
 @pytest.mark.parametrize(("level", "drift"), [(None, "drift"), (HIGH, "high drift")])
 def test_gap_says_what_could_be_missed(level: SeverityLevel | None, drift: str) -> None:
     text = format_gap(make_gap(potential_severity=level, construct_path="Shop/Files"))
@@ -197,7 +217,7 @@ def test_rule_changes(omitted: dict[str, int], rest: list[str]) -> None:
 @pytest.mark.parametrize(("update", "more"), [("new", 2), ("reminder", 4)])
 def test_news_get_more_room_than_reminders(update: str, more: int) -> None:
     findings = [make_finding(logical_id=f"Queue{number}", update=update) for number in range(7)]
-    assert format_body(make_document(findings=findings))[-1] == f"... and {more} more in the report."
+    assert format_body(make_document(findings=findings))[-1] == f"... and {more} more findings in the report."
 
 
 @pytest.mark.parametrize(
@@ -246,11 +266,11 @@ def test_problem_does_not_repeat_the_scan(
         ),
         (
             {"stack_count": 0, "other_accounts": ["2"], "other_account_count": 1},
-            "HIGH: Topic. Other accounts: 2.",
+            "HIGH: Topic. Other AWS accounts in the live values: 2.",
         ),
         (
             {"stack_count": 0, "other_accounts": ["2"], "other_account_count": 3},
-            "HIGH: Topic. Other accounts: 2 and 2 more.",
+            "HIGH: Topic. Other AWS accounts in the live values: 2 and 2 more.",
         ),
     ],
 )
@@ -318,4 +338,4 @@ def test_short_text_still_names_a_gap_and_says_that_it_is_shortened() -> None:
         "HIGH  summary: Jobs",
         "Not fully compared, so drift could be missed: Gap (AWS::S3::Bucket)",
     ]
-    assert lines[-1].startswith("This is shortened.")
+    assert lines[-1].startswith("This message is shortened.")

@@ -53,8 +53,8 @@ def rate(name: str, path: str, expected: Any, live: Any) -> Severity:
 def test_findings_of_different_scans_each_have_their_date() -> None:
     (entry,) = describe_edits([make_details("B", seen_at=FEBRUARY), make_details("A")])
     assert entry.sentences == [
-        "For A: found 2027-01-02 09:00 UTC. The author is unknown.",
-        "For B: found 2027-02-11 09:00 UTC. The author is unknown.",
+        "For A: found 2027-01-02 09:00 UTC. It is unknown who made the edit.",
+        "For B: found 2027-02-11 09:00 UTC. It is unknown who made the edit.",
     ]
 
 
@@ -79,11 +79,11 @@ def test_text_does_not_repeat_why_an_author_is_missing() -> None:
         Entry([make_details(seen_at="", missing_author=why)]) for why in (LATE, LATE, DENIED, DENIED, LATE)
     ]
     assert [entry.author for entry in explain_once(entries)] == [
-        "The author is not known yet, because the record is late.",
+        "It is not known yet who made the edit, because the record is late.",
         "",
-        "The author is unknown, because the lookup is denied.",
-        "The author is unknown, as above.",
-        "The author is not known yet, because the record is late.",
+        "It is unknown who made the edit, because the lookup is denied.",
+        "It is unknown who made the edit, as above.",
+        "It is not known yet who made the edit, because the record is late.",
     ]
 
 
@@ -142,7 +142,7 @@ def test_only_the_undo_of_possible_containment_can_do_harm(
 )
 def test_only_a_resource_with_data_loses_it(name: str, has_data: bool) -> None:
     advice = format_deletion_advice(StackRef("Shop", "eu-west-1", SourceKind.CDKD), f"AWS::{name}")
-    assert ("Its data does not come back" in advice) is has_data
+    assert ("Recreating the resource does not restore its data" in advice) is has_data
 
 
 @pytest.mark.parametrize("rule", ["P-S3-POL-R", "P-S3-POL-W"])

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final, Literal, TypeAlias
@@ -27,11 +28,7 @@ _MAX_STEPS_BYTES: Final = 2_800
 """A message has five copies of both, which must fit in the margin that `MAX_BYTES` leaves."""
 _FIELD_SHARE: Final = 3
 _MIN_LINE_LENGTH: Final = 20
-_END_REASON: Final = "Nothing in this incident is still open and critical."
-_END_DESCRIPTION: Final = (
-    f"{_END_REASON} Its findings were fixed, accepted, ignored or lowered, or are no longer watched. "
-    "If it was about lost watch, the stacks are scanned again, or were removed."
-)
+_CLOSED: Final = "Driftwarden closed this incident."
 
 _State: TypeAlias = Literal["ALARM", "OK"]
 _PREVIOUS_STATE: Final = {"ALARM": "OK", "OK": "ALARM"}
@@ -74,12 +71,13 @@ class Alarm:
             attributes=alert.attributes,
         )
 
-    def render_end(self) -> Alert:
-        """Return the message that closes the incident."""
+    def render_end(self, reasons: Sequence[str] = ()) -> Alert:
+        """Return the `OK` message that closes the incident. `reasons` are the lines of `explain_closure`."""
+        description = "\n".join([_CLOSED, *reasons])
         return Alert(
             subject=_format_subject("OK", self.name),
-            text=f"{_END_DESCRIPTION}\n\nIncident: {self.name}\n",
-            json=dumps(self._build_fields("OK", _END_REASON, _END_DESCRIPTION)).decode(),
+            text=f"{description}\n\nIncident: {self.name}\n",
+            json=dumps(self._build_fields("OK", _CLOSED, description)).decode(),
             attributes={},
         )
 

@@ -33,7 +33,7 @@ from driftwarden.notifications.causes import Update
 from driftwarden.reports.document import Notice
 from driftwarden.reports.offers import MAX_SHOWN_FINDINGS
 
-_NO_HISTORY: Final = "The details are missing, because the stack's record of findings could not be read."
+_NO_HISTORY: Final = "The details are missing, because the stack's finding history could not be read."
 
 
 @dataclass(kw_only=True)

@@ -86,7 +86,7 @@ def _describe_rule_file(outline: Outline) -> str:
         return "the stored file is invalid"
     if any(update.cause.category == "rulesChanged" for update in outline.updates):
         return "rules changed"
-    return "its record was replaced"
+    return "Driftwarden's record of its rules was replaced"
 
 
 def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
@@ -201,8 +201,8 @@ def _get_word(outline: Outline, update: Update) -> str:
 
 
 def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> str:
-    """Format `; 2 critical open` if the stack has open findings that are more severe than the alert."""
-    levels = [finding.level for finding in scan.other_drift]
+    """Format `; 2 critical open` if the stack has open edits that are more severe than the alert."""
+    levels = scan.other_edit_levels
     if not levels or (severity and severity.is_at_least(levels[0])):
         return ""
     return f"; {levels.count(levels[0]):,} {levels[0]} open"
@@ -221,10 +221,7 @@ def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
         return Headline(sentences[0], counts=f" in {extent}")
     if is_uniform:
         return Headline(sentences[0])
-    noun = "update"
-    if outline.grouping in ("inventory", "reminder"):
-        noun = "finding"
-    total = format_count(len(outline.updates), noun)
+    total = format_count(len(outline.updates), outline.update_noun)
     if stacks:
         total += f" in {format_count(len(stacks), 'stack')}"
     return Headline(sentences[0], counts=f"; {total}")

@@ -17,6 +17,8 @@ MAX_BYTES: Final = 200_000
 MAX_SUBJECT_LENGTH: Final = 100
 _MIN_NAME_LENGTH: Final = 32
 _END_OF_CLAUSE: Final = re.compile(r"; |, (?:and|but|not|on|so) |$")
+_LABEL: Final = re.compile(r"^[\w ,]{,42}: ")
+"""The start of a headline that says what happened or what to do, such as `REOPENS ACCESS, undo: `."""
 _NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackResource[0-9A-F]{8}")
 
 
@@ -112,5 +114,7 @@ def _format_start(level: str, kind: str, name: str, summary: Headline, location:
         place = f" {location}: "
     name = _NESTED_STACK_NAME.sub(r"\1", format_name(name, "a stack"))
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
-    name = shorten_middle(name, max(room - len(summary.text + summary.counts), _MIN_NAME_LENGTH))
+    label = "".join(_LABEL.findall(summary.text))
+    min_length = min(_MIN_NAME_LENGTH, room - len(f"{label}..."))
+    name = shorten_middle(name, max(room - len(summary.text + summary.counts), min_length))
     return f"{head}{name}{place}"

@@ -10,38 +10,47 @@ from typing import Final
 
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.truncate import shorten_middle
+from driftwarden.core.grouping import group_by
+from driftwarden.notifications.alert.findings import name_finding
 from driftwarden.notifications.alert.model import AlertKind
 from driftwarden.notifications.alert.outline import Outline, StackScan
+from driftwarden.notifications.causes import Update
 from driftwarden.notifications.grouping import MESSAGES_PER_ACCOUNT
 from driftwarden.reports.document import Notice
 from driftwarden.wording.display import format_levels
 
 _INVENTORY_NOTES: Final = (
-    "A stack's own custom resources and tools often make such changes. Check before you undo one.",
-    "These findings stay open. The digest counts the critical ones daily, and lists all of them weekly.",
+    "A stack's own custom resources or other automation often make such changes, so check before you revert.",
+    "These findings stay open. The digest counts critical findings daily, and lists all findings weekly.",
 )
 _WARNING_LENGTH: Final = 200
-_MAX_TOOLS: Final = 3
+_MAX_NAMES: Final = 3
 
 
 def list_introduction(outline: Outline, sender: str) -> list[str]:
     """List the lines that say why the updates share a message."""
     message = outline.message
     levels = format_levels(update.cause.level for update in outline.updates)
+    total = f"{format_count(len(outline.updates), outline.update_noun)} ({levels})"
     if outline.grouping == "inventory":
         extent = format_extent(message.watched_stack_count, message.watched_account_count)
         watched = f"Driftwarden now watches {extent} in fleet {sender}."
-        lines = [f"{watched} The first scan found {levels} in {len(outline.stacks):,} of them."]
+        lines = [
+            f"{watched} The first scan reported {total} in {format_count(len(outline.stacks), 'stack')}."
+        ]
         if any(update.cause.kind == "drift" for update in outline.updates):
             lines += _INVENTORY_NOTES
         return lines
     if outline.grouping == "overflow" and outline.stacks:
         account = outline.stacks[0].account
-        return [f"Account {account} has more than {MESSAGES_PER_ACCOUNT} alerts now. These are the rest."]
+        return [
+            f"Account {account} has more than {MESSAGES_PER_ACCOUNT} alerts at once. "
+            f"The {MESSAGES_PER_ACCOUNT} most severe are sent separately, and this message combines the rest."
+        ]
     if outline.grouping != "reminder":
         return []
     oldest = min(update.first_seen or update.sent_alert.at for update in outline.updates)
-    return [f"Reminder. Still open: {levels}. The oldest is from {oldest:%Y-%m-%d}."]
+    return [f"Reminder. Still open: {total}. The oldest is from {oldest:%Y-%m-%d}."]
 
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
@@ -75,29 +84,57 @@ def _select_warnings(outline: Outline, scan: StackScan) -> list[str]:
 
 
 def _describe_repeats(outline: Outline) -> str:
-    tools = {name for update in outline.updates for name in update.new_automated_roles}
-    if names := sorted(tools):
-        return f"Repeats of such an edit by {join_names(names, _MAX_TOOLS)} go to the daily digest."
-    return ""
+    """Say which later changes by an automated role go to the digest instead of alerting.
+
+    The sentence names the severity and the properties, because it is not true of the alert's other findings.
+    The same request may also have made a critical change, which alerts every time.
+    """
+    announced = (update for update in outline.updates if update.new_automated_roles)
+    groups = group_by(announced, lambda update: (update.new_automated_roles, update.cause.level))
+    sentences = []
+    for (roles, level), updates in list(groups.items())[:_MAX_NAMES]:
+        names = [_name_property(outline, update) for update in updates[:_MAX_NAMES]]
+        if not all(names):
+            continue
+        if rest := updates[_MAX_NAMES:]:
+            names[-1] += f" and {len(rest):,} more"
+        sentences.append(
+            f"Further {level}-severity changes by {join_names(roles, _MAX_NAMES)} to {', '.join(names)} "
+            "go to the daily digest."
+        )
+    if not sentences:
+        return ""
+    return " ".join([*sentences, "Critical changes still alert."])
+
+
+def _name_property(outline: Outline, update: Update) -> str:
+    """Return `Timeout of Worker`, with its stack if the alert has several, or "" if that cannot be read."""
+    finding = outline.loader.load_finding(update)
+    if finding is None:
+        return ""
+    if update.stack and len(outline.stacks) > 1:
+        return f"{name_finding(finding)} in stack {update.stack.name}"
+    return name_finding(finding)
 
 
 def _count_other_findings(scan: StackScan) -> str:
     sentences = []
-    if scan.other_drift:
-        sentences.append(f"Also open: {format_levels(finding.level for finding in scan.other_drift)}.")
+    if scan.other_edit_levels:
+        sentences.append(f"Other open edits in this stack: {format_levels(scan.other_edit_levels)}.")
     if suppressed := scan.history.suppressed:
-        sentences.append(f"Not counted as drift: {format_levels(finding.level for finding in suppressed)}.")
+        levels = format_levels(finding.level for finding in suppressed)
+        sentences.append(f"Suppressed findings, which do not count as drift: {levels}.")
     if scan.report.uncompared and not scan.incomplete_resources:
-        sentences.append(f"Not compared: {len(scan.report.uncompared)}.")
+        sentences.append(f"Resources that were not fully compared: {len(scan.report.uncompared)}.")
     return " ".join(sentences)
 
 
 def _describe_conditions(scan: StackScan, kind: AlertKind) -> str:
     sentences = []
     if scan.report.destroyed:
-        sentences.append("The stack was destroyed. Retained resources may still have drift.")
+        sentences.append("The stack was deleted. Retained resources may still have drift.")
     if scan.report.is_partial and kind == "resolved":
         sentences.append("The rest of the stack was not scanned.")
     if scan.report.during_deploy:
-        sentences.append("A deploy was running.")
+        sentences.append("A stack update was running during the scan.")
     return " ".join(sentences)

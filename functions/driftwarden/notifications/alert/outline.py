@@ -10,7 +10,9 @@ from operator import attrgetter
 from driftwarden.core.exit_codes import has_own_gap, is_incomplete
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.grouping import group_by
+from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.model.facts import Problem
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, ConfirmedValue, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.alert.loader import AlertLoader
@@ -18,8 +20,8 @@ from driftwarden.notifications.alert.ordering import list_stacks, sort_by_cause
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.context import StoredReport
 from driftwarden.notifications.grouping import UNGROUPED, Grouping, Message
-from driftwarden.reports.document import ScanReport
-from driftwarden.wording.description import find_edit
+from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.wording.description import describe_edits, find_edit
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -46,10 +48,16 @@ class StackScan:
         """Whether the stack is in another account than its scanner."""
         return self.report.scanner is not None and self.report.scanner.account != self.report.account
 
-    @property
-    def other_drift(self) -> list[TrackedFinding]:
-        """The other open findings that count as drift. They do not affect the alert's severity."""
-        return [finding for finding in self.other_open_findings if finding.is_resource_drift]
+    @cached_property
+    def other_edit_levels(self) -> list[SeverityLevel]:
+        """The severity of each edit among `other_open_findings`, highest first.
+
+        Alerts count edits because the UI lists edits: one click can produce four findings. These edits do not
+        affect the alert's severity.
+        """
+        drift = (finding for finding in self.other_open_findings if finding.is_resource_drift)
+        edits = describe_edits(item.to_details(item.key).with_status(item.status) for item in drift)
+        return [edit.level for edit in edits]
 
 
 @dataclass(frozen=True)
@@ -106,6 +114,13 @@ class Outline:
     def updates(self) -> list[Update]:
         """The updates of all causes."""
         return [update for group in self.causes for update in group]
+
+    @property
+    def update_noun(self) -> str:
+        """The word with which text counts `updates`: `finding`, or `item` if any is a problem or notice."""
+        if any(isinstance(update.item, Problem | Notice) for update in self.updates):
+            return "item"
+        return "finding"
 
     @cached_property
     def stacks(self) -> list[StackId]:

@@ -20,14 +20,16 @@ from driftwarden.notifications.alert.text_entries import (
     format_error,
     format_gap,
     format_location,
+    format_more,
     format_more_edits,
     join_blocks,
     list_blocks,
 )
+from driftwarden.wording.description import explain_certainty
 
 _MAX_NEW_EDITS: Final = 5
 _MAX_PER_GROUP: Final = 3
-_SHORTENED: Final = "This is shortened. Run `driftwarden status` for the rest."
+_SHORTENED: Final = "This message is shortened. Run `driftwarden status` for the rest."
 _NEWS: Final = ("new", "expired", "changed", "raised")
 
 
@@ -46,7 +48,7 @@ def format_body(document: AlertDocument) -> list[str]:
         entries = join_blocks([format_causes(document), format_more_edits(document)])
     else:
         entries = _format_stack(document)
-    return [*document.introduction, *entries, *document.notes]
+    return [*document.introduction, *entries, *document.notes, *explain_certainty(entries)]
 
 
 def format_short_body(document: AlertDocument) -> list[str]:
@@ -62,7 +64,8 @@ def format_short_body(document: AlertDocument) -> list[str]:
         names[:0] = format_error(document.scan.error)
     names += [": ".join(format_gap(gap)[:2]) for gap in document.not_compared if gap.update][:_MAX_PER_GROUP]
     details = [*format_block(blocks[0], document), format_location(blocks[0].first)]
-    return join_blocks([document.introduction[:1], names, details, [*document.notes, _SHORTENED]])
+    notes = [*document.notes, *explain_certainty(details), _SHORTENED]
+    return join_blocks([document.introduction[:1], names, details, notes])
 
 
 def list_shown_blocks(document: AlertDocument) -> list[Block]:
@@ -106,7 +109,7 @@ def _format_stack(document: AlertDocument) -> list[str]:
     more += len(gaps[_MAX_PER_GROUP:]) + sum(document.omitted.values())
     more -= sum(line.finding_count for line in document.more_edits)
     if more > 0:
-        footer.append(f"... and {more:,} more in the report.")
+        footer.append(f"... and {format_more(more, document)} in the report.")
     if document.stack:
         footer.append(format_location(document))
     return join_blocks([*texts, format_more_edits(document), footer])

@@ -20,6 +20,7 @@ from driftwarden.notifications.alert.text_entries import (
     format_ids,
     format_location,
     format_message,
+    format_more,
     join_blocks,
     list_blocks,
 )
@@ -51,7 +52,8 @@ def format_causes(document: AlertDocument) -> list[str]:
         texts.append(lines)
         rest[cause.severity] -= cause.update_count
     if rest.total():
-        texts.append([f"... and {format_levels(rest.elements())} with other causes."])
+        more = f"{format_more(rest.total(), document)} ({format_levels(rest.elements())})"
+        texts.append([f"... and {more} with other causes."])
     return join_blocks(texts)
 
 
@@ -97,7 +99,8 @@ def _format_heading(cause: AlertCause) -> str:
     if cause.kind in ("drift", "accepted") and cause.variant_count > 1 and cause.stack_count > 1:
         text += f", with {cause.variant_count:,} different values"
     if cause.other_accounts:
-        text += f". Other accounts: {_join_first(cause.other_accounts, cause.other_account_count)}"
+        accounts = _join_first(cause.other_accounts, cause.other_account_count)
+        text += f". Other AWS accounts in the live values: {accounts}"
     return f"{text}."
 
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.core.errors import summarize_error
-from driftwarden.core.formatting.names import join_names
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.context import StoredReport
@@ -97,13 +97,15 @@ def send_updates(
     cause = delivery.send_all(pending[:MAX_UPDATES_PER_SCAN])
     problems = []
     if cause:
-        waiting = len(pending) - len(delivery.fingerprints)
+        unsent = format_count(len(pending) - len(delivery.fingerprints), "finding")
         problems.append(
-            f"Delivery to {sink.name} failed with {waiting:,} pending ({cause}). {sink.failure_hint}"
+            f"Delivery to {sink.name} failed ({cause}). The next scan retries {unsent}. {sink.failure_hint}"
         )
     if delivery.unformatted:
         names = join_names(delivery.unformatted, _MAX_NAMED_FINDINGS)
-        problems.append(f"{sink.name} lacks findings that could not be formatted: {names}. Report a bug.")
+        problems.append(
+            f"{sink.name} did not receive findings that could not be formatted: {names}. Report a bug."
+        )
     return DeliveryResult(fingerprints=delivery.fingerprints, problem=" ".join(problems))
 
 

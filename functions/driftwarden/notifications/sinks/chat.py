@@ -61,7 +61,7 @@ def build_chat_message(document: AlertDocument) -> str:
 
 def build_request_message(request: Alert, stack: StackId, show_command: str) -> str:
     """Convert an approval request. A long one loses its end, which has the decision inputs."""
-    note = f"This is only the start. Run `{show_command}`."
+    note = f"This message shows only the start of the request. For the rest, run `{show_command}`."
     title = _escape(request.subject)
     content = {
         "textType": "client-markdown",

@@ -88,8 +88,8 @@ class EventBridgeSink(Sink):
     name = "EventBridge"
     batch_size = 10
     failure_hint = (
-        "Check that the event bus exists and accepts events from this account, and that the deployment may "
-        "call events:PutEvents on it."
+        "Check that the event bus exists and accepts events from this account, and that the Driftwarden "
+        "deployment may call events:PutEvents on it."
     )
 
     def __init__(self, clients: Clients, bus: str) -> None:

@@ -20,7 +20,7 @@ class SecurityHubSink(Sink):
     batch_size = MAX_BATCH_SIZE
     failure_hint = (
         "Enable Security Hub CSPM in the stack's account and region, and grant the scan role "
-        "securityhub:BatchImportFindings; or disable security_hub."
+        "securityhub:BatchImportFindings. If you do not use Security Hub, disable the security_hub setting."
     )
 
     def __init__(self, clients: Clients, region: str) -> None:

@@ -166,14 +166,18 @@ def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
         yield
         problem = f"could not list the subscribers of {topic_arn} ({format_aws_error(error)})"
         if get_error_code(error) not in ACCESS_DENIED_CODES:
-            raise NoSubscriber(f"The alert was published, but stays due: {problem}.") from error
+            raise NoSubscriber(
+                f"The alert was published, but will be sent again, because Driftwarden {problem}."
+            ) from error
         # A denial lasts, so every scan would repeat the alert.
-        log.warning("The alert counts as sent, but %s. Allow sns:ListSubscriptionsByTopic.", problem)
+        log.warning(
+            "The alert was published, but Driftwarden %s. Allow sns:ListSubscriptionsByTopic.", problem
+        )
         return
     if not has_subscriber:
         raise NoSubscriber(
-            f"The topic {topic_arn} has no confirmed subscriber, so the alert stays due. "
-            "Subscribe to the topic, or open the confirmation link that SNS sent."
+            f"The SNS topic {topic_arn} has no confirmed subscriber, so the alert was not sent and will be "
+            "retried. Subscribe to the topic, or open the confirmation link that SNS sent."
         )
     yield
 
@@ -200,6 +204,6 @@ def _parse_region(topic_arn: str) -> str:
 
 
 def _publish(clients: Clients, topic_arn: str, **message: Any) -> None:
-    advice = "Check that the topic exists, and that the role may use it and its KMS key."
+    advice = "Check that the SNS topic exists, and that the role may publish to it and use its KMS key."
     with wrap_aws_errors(PublishError, f"Publish to {topic_arn} failed", advice):
         clients.retrying_client("sns", _parse_region(topic_arn)).publish(TopicArn=topic_arn, **message)

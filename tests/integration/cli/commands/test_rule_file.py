@@ -108,7 +108,7 @@ class TestExclusions:
         assert ("Shop1" in rows, status["totals"]["notScanned"]) == (False, 0)
         for names in ((), ("Shop0",)):
             text = run("status", *names).out
-            assert (text.count(finding["id"]), text.count("could not check it")) == (1, 1)
+            assert (text.count(finding["id"]), text.count("could not check whether")) == (1, 1)
             assert f"is excluded, and was last scanned {rows['Shop0']['updatedAt'][:10]}" in text
         assert "Its stack is excluded" in run("status", "--format", "html").out
         assert "Excluded: Shop[01]" in run("status", "Shop1").out
@@ -314,7 +314,7 @@ class TestRulesCommands:
         deployment.list_targets.return_value = [target]
         monkeypatch.setattr("driftwarden.cli.deployment_lookup.DeploymentLookup.find", lambda *_: deployment)
         result = invoke_cli_without_capsys("rules", "store", str(file))
-        assert result.status == 0 and "listed stacks cannot be excluded" in result.err
+        assert result.status == 0 and "lists by name cannot be excluded" in result.err
 
     @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
     def test_file_from_powershell_is_stored_as_utf8(
@@ -336,7 +336,7 @@ class TestRulesCommands:
 
     def test_file_without_a_version_only_creates(self, new_fleet: Shops, file: Path) -> None:
         file.write_bytes(RULE)
-        assert "does not name its version" in run("rules", "store", file).err
+        assert "lacks the `driftwarden-version` comment" in run("rules", "store", file).err
         assert run("rules", "store", file, "--source", "cdkd").status == 0
         assert remove_authors(new_fleet.account.objects[IGNORE_FILE]) == RULE
 
@@ -400,7 +400,7 @@ class TestIgnoreCommand:
         assert len(fleet.run()) == 1
         result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "billing", "--all-stacks", "--yes")
         assert "3 low, in 3 stacks" in result.out
-        assert "For 2 other stacks, `status` changes with the next scan." in result.err
+        assert "2 other stacks, where `status` will show the change after the next scan." in result.err
         self.tag(fleet, *STACKS)
         alerts = fleet.account.scan("Shop0")
         fleet.receive_alerts()
@@ -487,7 +487,7 @@ class TestIgnoreCommand:
         assert run("ignore", finding, "--withdraw", "--yes").status == 0
         assert fleet.account.objects[FILE] == other
         fleet.account.objects[FILE] = inline = b'# a\nignore = [{ type = "*", path = "*", reason = "all" }]\n'
-        assert "yourself" in run("ignore", finding, "--withdraw", "--yes").err
+        assert "manually" in run("ignore", finding, "--withdraw", "--yes").err
         assert fleet.account.objects[FILE] == inline
 
     @pytest.mark.parametrize("is_cdkd", [False, True])

@@ -188,7 +188,7 @@ def test_edit_warns_of_a_failed_scan(shop: MemoryDeployment, finding: str) -> No
     shop.scan()
     text = Browser().open_edit(finding).text
     assert "These values may be outdated" in text
-    assert "The last scan could not check it" in text
+    assert "The last scan could not check whether this drift still exists" in text
 
 
 def test_edit_without_a_report_asks_for_a_scan(shop: MemoryDeployment, finding: str) -> None:
@@ -289,7 +289,10 @@ def test_resource_in_no_stack_can_be_accepted_but_not_reverted(empty: MemoryDepl
     assert not read_choice(page, "Keep")
     assert page.press("Scan the stack").headline == "The scan has finished"
     accepted = page.press("Preview acceptance", reason="ours").press("Accept")
-    assert accepted.read(".message") == "Accepted A new critical value of this resource still alerts."
+    assert (
+        accepted.read(".message")
+        == "Accepted You will still be alerted if this resource gets a new critical value."
+    )
 
 
 def test_masked_value_has_a_warning_of_its_own_and_no_keep(shop: MemoryDeployment) -> None:
