@@ -33,7 +33,7 @@ _COLUMNS: Final = (
 def render_history_csv(
     rows: Iterable[HistoryRow], stacks: Mapping[StackId, StackView], index: ReportIndex
 ) -> bytes:
-    """Render the rows, whose reports must be in `index`. Each name is marked as verified or reported."""
+    """Render the rows, whose reports must be in `index`. Each name is marked as in `EventEntry.actor`."""
     return render_table(_COLUMNS, (_build_cells(row, stacks, index) for row in rows))
 
 

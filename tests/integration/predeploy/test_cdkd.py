@@ -195,7 +195,7 @@ def test_end_of_a_finding_says_whether_a_deploy_undid_the_edit(
     (alert,) = harness.alerts()
     mark = "overwritten" if state == "overwritten" else "has ended"
     assert f"[ended] Shop us-east-1: {mark}: VisibilityTimeout " in alert["Subject"]
-    assert ("a deploy overwrote the edit" in alert["Message"]) == (state == "overwritten")
+    assert ("a stack update overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
         run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]
     )
@@ -221,7 +221,7 @@ def test_unsettled_property_makes_the_check_incomplete(queue: ShopStack, tmp_pat
     write_assembly(tmp_path, {"Shop": build_template(queue)})
     result = run("predeploy", str(tmp_path), "Shop")
     assert result.status == 2
-    assert "A failed operation is unfinished" in result.output
+    assert "operation failed and is unfinished" in result.output
 
 
 def test_keep_says_what_to_set_in_the_app(queue: ShopStack) -> None:

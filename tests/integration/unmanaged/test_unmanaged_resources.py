@@ -94,7 +94,7 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
     status = run_status()
     assert "Queue-jobs" in status
     assert (
-        "\n2 open findings in unmanaged resources, which no stack declares.\nThe deployment was not read"
+        "\n2 open findings in unmanaged resources, which no stack declares.\nThe Driftwarden deployment's"
         in status
     )
     assert "2 open findings in unmanaged resources, which no stack declares." in run_status("no_stack")
@@ -105,7 +105,7 @@ def test_harmless_resource_is_one_low_finding_without_an_alert(
 
 @pytest.mark.parametrize("name", ["no_stack", "123456789012/no_stack"])
 def test_placeholder_stack_can_be_named_while_nothing_is_listed(fleet: CreationFleet, name: str) -> None:
-    assert run_status(name).startswith("No open finding is about a resource that belongs to no stack.")
+    assert run_status(name).startswith("No open finding is about an unmanaged resource")
     assert run("history", name).status == 0
 
 

@@ -34,7 +34,7 @@ from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.version import __version__
 
 _MAX_NAMED_PATHS: Final = 5
-_EMPTIED: Final = "The stack has no resource left to compare. Those that it had are no longer scanned."
+_EMPTIED: Final = "The stack has no resource left to compare. Its former resources are no longer scanned."
 
 _COMPARED: Final = "+"
 _UNCOMPARED: Final = "-"

@@ -58,7 +58,7 @@ def _describe_problem(history: FindingHistory, document: ScanReport) -> Problem:
         severity=SeverityLevel.HIGH,
         summary="no resource can be read",
         message=first_gap,
-        end_message="Its resources are no longer all unreadable.",
+        end_message="The stack's resources are no longer all unreadable.",
         is_lost_watch=True,
         is_in_outage=not any(map(has_own_gap, document.resources)),
         since=document.finished_at,

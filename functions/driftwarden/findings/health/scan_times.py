@@ -106,7 +106,7 @@ def _list_gaps(report: ScanReport) -> list[str]:
     if not report.resources and not report.error:
         gaps.append("The stack has no resource to compare.")
     if report.during_deploy:
-        gaps.append(f"The scan ran during a deploy: {report.during_deploy}")
+        gaps.append(f"The scan ran during a stack update: {report.during_deploy}")
     gaps.extend(list_warnings((), report.resources))
     gaps.extend(list_unsupported(report.resources))
     gaps.extend(format_gap(resource, gap) for resource, gap in sort_gaps(report.resources))

@@ -36,14 +36,17 @@ class Storage:
 SNAPSHOT: Final = Storage(
     key="snapshot",
     fault="snapshots cannot be used",
-    effect="Edits of secrets, and of many values that the template omits, can be missed.",
-    end_message="The snapshot is compared again.",
+    effect="Scans can miss edits of secrets, and of many values that the template does not declare.",
+    end_message="Scans compare live values with the snapshot again.",
 )
 INDEX: Final = Storage(
     key="index",
     fault="the index for change events cannot be used",
-    effect="An edit may start no scan. It is then found only if it lasts until the next scheduled scan.",
-    end_message="Edits start scans again.",
+    effect=(
+        "An edit may not trigger an immediate scan. It is then found only if it is still in place at the "
+        "next scheduled scan."
+    ),
+    end_message="Edits trigger immediate scans again.",
 )
 WATCHLIST: Final = Storage(
     key="watchlist",
@@ -54,8 +57,11 @@ WATCHLIST: Final = Storage(
 LOCK: Final = Storage(
     key="lock",
     fault="cdkd's locks cannot be read",
-    effect="The steps of a deploy can be reported as edits, and new texts are masked.",
-    end_message="Scans can tell again whether a deploy is running.",
+    effect=(
+        "Scans cannot tell whether cdkd is updating the stack. The changes of a running stack update can "
+        "therefore be reported as edits, and new text values are masked."
+    ),
+    end_message="Scans can tell again whether cdkd is updating the stack.",
 )
 _ALL: Final = (SNAPSHOT, INDEX, WATCHLIST, LOCK)
 

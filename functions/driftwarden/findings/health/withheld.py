@@ -42,7 +42,8 @@ def track_withheld_reads(history: FindingHistory, document: ScanReport) -> Findi
 
 def _build_notice(logical_id: str, reasons: list[str]) -> Notice:
     message = (
-        f"{logical_id} is not fully compared, because scans read no data by default. {' '.join(reasons)}"
+        f"{logical_id} is not fully compared, because by default scans read only configuration, and no "
+        f"values that count as data. {' '.join(reasons)}"
     )
     return Notice(
         kind="coverageLost",

@@ -38,13 +38,13 @@ _OUTCOMES: Final = {
     ALREADY_RESTORED: "the value had already been restored, so nothing was written",
     "started": "the write was started, and its result is unknown",
     "appliedNotConfirmed": "the revert was written, but no scan had confirmed it yet",
-    "didNotConverge": "the resource still differed afterwards",
+    "didNotConverge": "the resource still differed from its expected values after the revert",
     "updateNotSupported": "the resource cannot be updated",
     "unresolvable": "a value of the resource could not be restored",
     "changedSincePlanned": "the resource or its stack had changed since the plan",
-    "partiallyReverted": "the run ended before it reached this resource",
-    "stopped": "the run was stopped",
-    "failed": "the audit record has the error",
+    "partiallyReverted": "the revert ended before it reached this resource",
+    "stopped": "the revert was stopped",
+    "failed": "the revert failed, and its audit record has the error",
 }
 """The gate logs a `RevertStatus` or a `RunStatus` as the reason of an outcome."""
 
@@ -53,7 +53,7 @@ class Actor(NamedTuple):
     """Who acted, such as `probably by bob`, and how the log got that name. Empty if nobody did."""
 
     text: str = ""
-    source: Literal["verified", "reported", ""] = ""
+    source: Literal["verified", "self-reported", "unverified", ""] = ""
 
     def __str__(self) -> str:
         if self.source:
@@ -121,9 +121,11 @@ class EventEntry:
         if not name or event.event is EventType.FAILED:
             return Actor()
         if event.author and event.certainty:
-            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {quote_name(event.author)}", "reported")
-        if event.event in SCAN_EVENTS or event.actor.endswith(SELF_REPORTED):
-            return Actor(f"by {quote_name(name)}", "reported")
+            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {quote_name(event.author)}", "unverified")
+        if event.event in SCAN_EVENTS:
+            return Actor(f"by {quote_name(name)}", "unverified")
+        if event.actor.endswith(SELF_REPORTED):
+            return Actor(f"by {quote_name(name)}", "self-reported")
         return Actor(f"by {name}", "verified")
 
     @property
@@ -194,7 +196,7 @@ def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:
 
 def describe_execution(arn: str) -> str:
     """Say how to find who submitted a decision."""
-    return escape_controls(f"CloudTrail shows who started {arn}")
+    return escape_controls(f"To verify who decided, check in CloudTrail who started {arn}")
 
 
 def quote_name(name: str) -> str:

@@ -60,7 +60,9 @@ class LogObject:
             if event.stack_id == self.stack and (event.event in SCAN_EVENTS) == (self.prefix == SCAN_LOG):
                 yield event.upgrade()
             else:
-                log.warning("%s has an event of another stack or writer. It is not shown.", self.key)
+                log.warning(
+                    "%s has an event that belongs to another stack or log. It is not shown.", self.key
+                )
 
 
 def write_events(bucket: ReportBucket, prefix: str, stack: StackId, bodies: Mapping[str, str]) -> None:

@@ -173,4 +173,4 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         return describe_suppression(suppression)
     if finding.severity.level is level:
         return ""
-    return f"lowered to {finding.severity.level} by a [[severity]] entry"
+    return f"lowered to {finding.severity.level} by a [[severity]] entry in the rule file"

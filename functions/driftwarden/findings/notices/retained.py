@@ -49,7 +49,7 @@ def describe_retained(history: FindingHistory) -> str:
     ]
     if not names:
         return ""
-    return f"It retained {join_names(names, _MAX_NAMED)}."
+    return f"Its deletion retained {join_names(names, _MAX_NAMED)}."
 
 
 def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:

@@ -60,8 +60,9 @@ def _credit_revert(finding: TrackedFinding, revert: UnconfirmedRevert) -> Tracke
 def _build_notice(revert: UnconfirmedRevert, finding: Finding) -> Notice:
     return Notice(
         kind="revertIneffective",
-        message=f"The revert of {format_location(finding)} did not take effect. AWS accepted it at "
-        f"{revert.applied_at}, but the value still differs.",
+        message=f"The revert of {format_location(finding)} did not take effect. AWS accepted the change at "
+        f"{revert.applied_at}, but the live value still differs from the expected value. Check the "
+        "resource before you request another revert.",
         severity=finding.severity.level,
         logical_id=finding.logical_id,
     )

@@ -41,7 +41,7 @@ def summarize_rule(rule: FileRule, redact: Callable[[str], str]) -> RuleSummary:
 
 def _format_sentence(rule: FileRule) -> str:
     if isinstance(rule, TrustedAccount):
-        return f"Do not rate an edit as critical because it gives access to {rule.account}."
+        return f"Do not rate an edit as critical just because it gives access to {rule.account}."
 
     path = "any property" if rule.path in ((), ("*",)) else format_path(rule.path)
     resource = "any resource" if rule.logical_id == "*" else rule.logical_id
@@ -67,4 +67,4 @@ def _iter_conditions(rule: FileRule) -> Iterator[str]:
     if isinstance(rule, IgnoreRule) and rule.max_severity is not SeverityLevel.CRITICAL:
         yield f"their severity is at most {rule.max_severity}"
     if isinstance(rule, SeverityRule) and rule.rule:
-        yield f"the built-in rule {rule.rule} applies to them"
+        yield f"the built-in severity rule {rule.rule} applies to them"

@@ -38,9 +38,10 @@ def _is_known(account: str, finding: Finding, previous: TrackedFinding | None) -
 
 def _build_notice(account: str, finding: Finding, document: ScanReport) -> Notice:
     message = (
-        f"First use of trusted account {account}: it lowers a critical finding on {format_location(finding)} "
-        f"in {document.stack_id.description} to {finding.severity.level} (id {finding.id}). "
-        "Further edits for this account do not page."
+        f"First use of trusted account {account}: a critical finding on {format_location(finding)} "
+        f"in {document.stack_id.description} was lowered to {finding.severity.level} (id {finding.id}), "
+        "because `trusted_accounts` in the rule file lists that account. Check that this access is intended. "
+        "Later edits that are lowered for this account will not page anyone."
     )
     return Notice(
         kind="rulesChanged",

@@ -119,8 +119,8 @@ def acquire_lease(
         if etag := put_if_unchanged(bucket, key, taken.to_json_bytes(), held_etag):
             return LeaseAcquired(etag=etag, unsaved=holder.unsaved)
     raise PublishError(
-        f"Every write to s3://{bucket.name}/{key} conflicted. "
-        "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on it."
+        f"Could not acquire the scan lease, because every write to s3://{bucket.name}/{key} conflicted. "
+        "Allow s3:GetObject, s3:PutObject and s3:DeleteObject on that object."
     )
 
 

@@ -101,7 +101,9 @@ class StoredFacts(Generic[F]):
                 if stored.error.condition == "outdated":
                     facts = facts.announce_upgrade(notice)
                 else:
-                    notice = notice.append("What is still open is alerted again as new.")
+                    notice = notice.append(
+                        "Findings and problems that are still open are alerted again as new."
+                    )
                     facts = facts.add_notices([notice])
             facts = change(facts)
             if facts == stored.content and not stored.error:
@@ -177,7 +179,8 @@ def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[
     stored = load_history(bucket, stack)
     if stored.error and stored.error.condition == "outdated":
         raise PublishError(
-            f"The record of earlier findings of {stack.name} {stored.error}. Upgrade the deployment, and run "
-            f"`driftwarden scan {stack.name}`. The scan keeps a copy, and starts a new record."
+            f"The record of earlier findings of {stack.name} {stored.error}. Upgrade the Driftwarden "
+            f"deployment, and run `driftwarden scan {stack.name}`. The scan keeps a copy of the old record, "
+            "and starts a new record."
         )
     return stored

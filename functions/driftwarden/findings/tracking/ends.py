@@ -18,7 +18,7 @@ from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
-_MAY_EXIST: Final = "it may still exist with this value, and is no longer scanned"
+_MAY_EXIST: Final = "The edited resource may still exist with this value, and is no longer scanned"
 _MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
 """The plain end: the live value is the expected value again."""
 _SUPPRESSIONS: Final = {
@@ -53,7 +53,8 @@ def _find_hidden_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd |
     if finding.is_open:
         role = _find_ignored_overwriter(scan, finding)
         if role and not _replaces_own_value(finding, role):
-            return FindingEnd(FindingState.OVERWRITTEN, f"role {role} replaced it with an ignored value")
+            note = f"role {role} overwrote the edit with an ignored value"
+            return FindingEnd(FindingState.OVERWRITTEN, note)
 
     suppressions = _find_suppressions(scan, finding)
     for state, kind in _SUPPRESSIONS.items():
@@ -88,9 +89,12 @@ def _warn_if_retained(scan: IndexedScan, finding: TrackedFinding, end: FindingEn
     if scan.is_resource_deleted(finding):
         return FindingEnd(end.state)
     if stack := _find_new_stack(scan, finding):
-        note = f"the resource left the stack for {stack}; the finding cannot follow it, so check it there"
+        note = (
+            f"the resource left the stack for {stack}. Findings do not move between stacks, so check the "
+            "value in that stack"
+        )
         return FindingEnd(FindingState.REMOVED, note, remains_live=True)
-    return end._replace(note=f"{END_REASONS[end.state]}; {_MAY_EXIST}")
+    return end._replace(note=f"{END_REASONS[end.state]}. {_MAY_EXIST}")
 
 
 def _find_new_stack(scan: IndexedScan, finding: TrackedFinding) -> str:

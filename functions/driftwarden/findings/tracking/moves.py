@@ -75,7 +75,7 @@ def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport)
         finding,
         state=FindingState.REMOVED,
         timeline=replace(finding.timeline, since=document.finished_at),
-        closure=Closure(end_note=f"it continues on {logical_id} under another id"),
+        closure=Closure(end_note=f"the finding continues on {logical_id} under another id"),
         suppression=None,
         revisions=Revisions(),
     )

@@ -113,7 +113,7 @@ def test_old_edit_with_only_a_request_in_the_period_has_its_author(
     assert "could not be read" not in recent.text
     assert "Made by job (role ops)" in recent.follow("Search for its author").text
     (line,) = parse_csv(recent.follow("Download CSV").html)
-    assert (line["foundAt"][:10], line["author"]) == ("2026-12-31", "by job (role ops) (reported)")
+    assert (line["foundAt"][:10], line["author"]) == ("2026-12-31", "by job (role ops) (unverified)")
 
 
 def test_only_the_json_and_not_the_log_gets_the_name(exposed: MemoryDeployment) -> None:
@@ -134,8 +134,8 @@ def test_each_value_of_an_edit_is_found_with_its_author(shop: MemoryDeployment) 
         )
     (line,) = parse_csv(search("4321").follow("Download CSV").html)
     assert (line["author"], line["otherAuthors"]) == (
-        f"by ann (role {ADMIN}) (reported)",
-        f"by bob (role {ADMIN}) (reported)",
+        f"by ann (role {ADMIN}) (unverified)",
+        f"by bob (role {ADMIN}) (unverified)",
     )
 
 
@@ -222,7 +222,7 @@ def test_period_has_each_edit_that_was_live_in_it(empty: MemoryDeployment) -> No
     arguments = ("--search", "by:ann", "--since", "2027-01-10", "--until", "2027-01-20", "--format", "csv")
     result = invoke_cli_without_capsys("history", *arguments)
     assert parse_csv(result.out) == parse_csv(file)
-    assert "has had no event since the period began is only in `status`" in result.err
+    assert "is not listed if nothing has happened to it since the period began" in result.err
 
     assert "the retained log starts only on 2026-12-31" in search(until="2026-06-30").text
     assert "is later than the last day" in search(since="2027-02-01", until="2027-01-01").text
@@ -250,8 +250,8 @@ def test_csv_has_the_matches_of_all_pages_and_who_decided(
         *("found by a scan", "revert requested", "revert rejected"),
         *("revert requested", "revert approved", "reverted"),
     ]
-    assert f'revert rejected, by {shop.caller} (reported), "not / now"' in reverted["timeline"]
-    assert (reverted["approver"], blog["approver"]) == (f"by {shop.caller} (reported)", "")
+    assert f'revert rejected, by {shop.caller} (self-reported), "not / now"' in reverted["timeline"]
+    assert (reverted["approver"], blog["approver"]) == (f"by {shop.caller} (self-reported)", "")
     assert reverted["madeAt"] < reverted["foundAt"] < reverted["approvedAt"] <= reverted["endedAt"]
     assert (reverted["operation"], blog["operation"]) == ("SetQueueAttributes", "")
     (line,) = parse_csv(invoke_cli_without_capsys("status", "--format", "csv", "=Blog").out)[:1]
@@ -272,7 +272,7 @@ def test_timeline_of_an_ended_edit_has_the_time_of_each_write(shop: MemoryDeploy
 
 
 def test_search_by_author_counts_the_edits_without_an_author(shop: MemoryDeployment, finding: str) -> None:
-    warning = "The author of 1 edit in this period is not known"
+    warning = "It is not known who made 1 edit in this period"
     assert "is not known" not in search("by:ops").text
     shop.watch("Blog")
     shop.drift("Blog", VisibilityTimeout=90)

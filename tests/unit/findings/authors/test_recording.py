@@ -123,7 +123,7 @@ def test_lookup(finding: TrackedFinding, reported: Any, scan: Any, has_author: b
     "reported, source, doubt",
     {
         "no rule": (report(), None, None),
-        "rule": (TRUSTED, None, "this scan does not look up authors"),
+        "rule": (TRUSTED, None, "this scan does not look up who made edits"),
         "lookup": (TRUSTED, create_lookup(), ""),
     },
 )

@@ -27,7 +27,7 @@ IGNORE = "Ignore changes to Tags.team of Jobs in any stack"
         (
             "[[severity]]\nrule = 'D-VERS'\nlevel = 'low'",
             "Rate changes to any property of any resource in any stack as low, "
-            "if the built-in rule D-VERS applies to them.",
+            "if the built-in severity rule D-VERS applies to them.",
         ),
     ],
 )

@@ -44,7 +44,8 @@ RESOLVED = FindingEnd(FindingState.RESOLVED)
 OVERWRITTEN = FindingEnd(FindingState.OVERWRITTEN)
 LEFT = FindingEnd(FindingState.REMOVED, remains_live=True)
 MAY_EXIST = LEFT._replace(
-    note="the resource left the stack; it may still exist with this value, and is no longer scanned"
+    note="the resource left the stack. The edited resource may still exist with this value, "
+    "and is no longer scanned"
 )
 RULE = Suppression(kind=SuppressionKind.RULE)
 BY_ROLE = make_scan(make_edited_queue(replace(RULE, author="release")))
@@ -86,7 +87,7 @@ def declare(policy: Any = "declared", **fields: Any) -> dict[str, Any]:
         "trusted role": (
             BY_ROLE,
             None,
-            OVERWRITTEN._replace(note="role release replaced it with an ignored value"),
+            OVERWRITTEN._replace(note="role release overwrote the edit with an ignored value"),
         ),
     },
 )
