@@ -37,7 +37,7 @@ All other types are read and reverted through the Cloud Control API, if it suppo
 
 ## Additions
 
-These [additions](../explanation/comparison.md#things-that-were-attached-by-hand) are reported if no stack
+These [additions](../explanation/comparison.md#manually-attached-policies-and-rules) are reported if no stack
 declares them.
 
 {additions}
