@@ -1,8 +1,10 @@
-"""Decides when a stack of a fleet needs a full scan, and when change events stop starting scans.
+"""Decides when a stack of a fleet needs a full scan, and rate limits the scans that change events start.
 
-A full scan reads all resources, at least once a day. There are two kinds of partial scan. A service scan is
-scheduled, and reads the resources of the services for which CloudTrail shows a write. An event scan reads the
-resources that a change event names.
+Reading every resource in every run would cost too many API calls. A full scan reads all resources, at least
+once a day. In between, there are two kinds of partial scan. A service scan is scheduled, and reads the
+resources of the services for which CloudTrail shows a write. An event scan reads the resources that an
+EventBridge event names. For example, after a call of SetQueueAttributes, a service scan reads the stack's
+queues but not its buckets.
 
 A stack's revision identifies its deployed state. Storing `_NEEDS_FULL_SCAN` in its place forces a full scan.
 """
@@ -25,9 +27,15 @@ from driftwarden.reports.document import ScanReport
 
 FULL_SCAN_INTERVAL: Final = timedelta(days=1)
 SLOTS_PER_REGION: Final = 4
-"""Times of day at which a region's stacks are scanned. Each run pays for every region that has a scan."""
+"""A region's daily full scans are spread over this many times of day.
+
+There are few, because each run has a fixed cost for every region in which it scans.
+"""
 MAX_QUIET_SCANS: Final = 3
-"""After this many event scans without news, only urgent writes start one before the next scheduled scan."""
+"""Rate limit: after this many event scans that found nothing new, only urgent writes start another.
+
+The next scheduled scan resets the count.
+"""
 _NEEDS_FULL_SCAN: Final = ""
 
 
@@ -82,7 +90,7 @@ def track_schedule(before: FindingHistory, after: FindingHistory, scan: IndexedS
 
 
 def _find_next_expiry(scan: IndexedScan) -> str:
-    """Return the last day of the rule or acceptance that expires next, or ""."""
+    """Return the last day of the rule file entry or acceptance that expires next, or ""."""
     days = [str(rule.expires) for rule in scan.inputs.rules or () if rule.expires]
     for acceptances in scan.inputs.acceptances.values():
         days.extend(acceptance.expires for acceptance in acceptances)
@@ -91,10 +99,10 @@ def _find_next_expiry(scan: IndexedScan) -> str:
 
 
 def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
-    """Return whether a failed read may hide a recent edit, which must not wait for the daily scan.
+    """Return whether a failed read may have missed a recent edit, so that a full scan must follow soon.
 
-    A partial scan is started by a write, so each failed read counts. A full scan counts only if it was itself
-    a retry, and the failure is temporary.
+    A partial scan runs because something was written, so any failed read counts. A full scan counts only if
+    it was itself a retry, and the failure is temporary.
     """
     gaps = [gap for resource in document.resources for gap in list_open_gaps(resource)]
     if document.is_partial:
@@ -121,10 +129,10 @@ def _needs_scan(history: FindingHistory, finding: TrackedFinding) -> bool:
 
 
 def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether an alert waits for a full scan.
+    """Return whether an alert about the finding is waiting for another full scan.
 
-    An open finding waits if a deploy may explain it. A closed one waits if its end is unsent, and the last
-    scan was partial and could not check that end.
+    An open finding waits if a stack update may explain it. A closed finding waits if its closure is unsent,
+    and the last scan was partial and could not confirm that the drift is still absent.
     """
     if finding.is_open:
         return bool(finding.revisions.pending_since) and finding.state is not FindingState.UNKNOWN
@@ -133,7 +141,10 @@ def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> boo
 
 
 def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
-    """Return whether an author was awaited, or a finding opened, changed or closed and may alert."""
+    """Return whether an event scan was useful, so that it does not count toward `MAX_QUIET_SCANS`.
+
+    It was if an alert was waiting for CloudTrail, or if a finding opened, changed or closed and may alert.
+    """
     if any(awaits_author(before, finding) for finding in before.findings):
         return True
     known = {(f.key, f.live_hash, f.is_open) for f in before.findings}
@@ -145,7 +156,7 @@ def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
 
 
 def _is_anonymous_repeat(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether a change has no writer to tell it from the last one, which went to the digest."""
+    """Return whether the finding's last change went to the digest, and nobody is named for this change."""
     sent = history.sent.alerts.get(finding.revisions.id)
     author = finding.attribution.author
     has_writer = author is not None and bool(author.writers)

@@ -1,4 +1,6 @@
-"""Records who made each edit, and whether its alert waits for CloudTrail.
+"""Records who made each edit, and decides whether its alert waits for CloudTrail.
 
-The lookup itself is in `cloudtrail/attribution/`.
+For example, a scan finds a new timeout one minute after the edit, before CloudTrail has the API call. The
+author is stored as pending, and the next scan looks it up again. The lookup itself is in
+`cloudtrail/attribution/`.
 """

@@ -1,7 +1,8 @@
-"""Decides whether the alert about an edit can wait until CloudTrail event history shows its author.
+"""Decides whether the alert about an edit can wait until CloudTrail event history shows who made it.
 
-The next scan looks the author up again. For example, a new edit can wait for an hourly scan, but not for a
-daily one.
+Waiting avoids an alert about routine automation, but delays the alert about anyone else until the next scan
+repeats the lookup. For example, a timeout changes, and CloudTrail does not have the API call yet. With hourly
+scans, the alert can wait. With daily scans, it cannot.
 """
 
 from __future__ import annotations
@@ -20,13 +21,14 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 
 
 def can_wait_for_author(revision: Revision, before: FindingHistory, scan: IndexedScan) -> bool:
-    """Return whether CloudTrail can still change the author, and the next scan is soon enough to decide.
+    """Return whether CloudTrail can still change the author, and the next scan is soon enough to wait for.
 
-    That can be so even if a person is already named, because another writer may still appear. The scans
-    must be at least hourly, with two exceptions that keep an alert from waiting for a second hour:
+    That can be so even if a person is already named, because another writer may still appear. Scans must
+    normally be at least hourly. Two stricter conditions keep an alert from waiting for a second hour:
 
-    - For a revision older than `EVENT_HISTORY_LAG`, the next lookup must come before `MAX_HOLD` ends.
-    - If a second full scan still finds no role, the scans must be minutes apart.
+    - For a revision older than `EVENT_HISTORY_LAG`, the next lookup must come within `MAX_HOLD` of when the
+      revision was seen.
+    - If a second full scan still finds no automated role, scans must be less than `EVENT_HISTORY_LAG` apart.
     """
     author = revision.author
     if author is None or author.confirmed_role or author.query is None:
@@ -48,7 +50,7 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, scan: Indexe
 
 
 def is_trail_record_late(revision: Revision, now: datetime) -> bool:
-    """Return whether no lookup has shown an edit yet, and it is too early to call that unknown."""
+    """Return whether CloudTrail may simply not have delivered the edit yet, or was not searched yet."""
     if revision.author is None:
         return False
     if revision.author.is_postponed:
@@ -57,10 +59,11 @@ def is_trail_record_late(revision: Revision, now: datetime) -> bool:
 
 
 def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether another scan is needed, because the sender or a rule waits for a finding's author."""
+    """Return whether another scan is needed, because an alert or ignore rule waits for CloudTrail."""
     author = finding.attribution.author
     if author and author.query and author.lacks_trail_record and was_undone_without_revision(finding):
-        # Only the record shows whether the caller of a change event set this value during the deploy.
+        # Only the CloudTrail record shows whether the caller in a change event set this value during the
+        # stack update.
         is_recent = not has_elapsed(author.query.seen_at, history.updated_at or EPOCH, MAX_HOLD)
         if is_recent and any(writer.is_manual for writer in author.writers):
             return True
@@ -68,7 +71,8 @@ def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
     revisions = finding.revisions
     latest = revisions.find(revisions.number)
     if finding.is_open and latest and latest.trusted_roles:
-        # A value whose author was confirmed after the rules were applied is hidden by the next scan.
+        # If the role was confirmed only after the ignore rules were applied, the next scan suppresses the
+        # value.
         is_recent = not has_elapsed(latest.seen_at, history.updated_at or latest.seen_at, MAX_HOLD)
         if latest.can_wait or (latest.is_trusted and is_recent):
             return True
@@ -84,7 +88,7 @@ def awaits_author(history: FindingHistory, finding: TrackedFinding) -> bool:
 
 
 def was_undone_without_revision(finding: TrackedFinding) -> bool:
-    """Return whether drift that was seen only during a deploy ended before it got a revision."""
+    """Return whether drift was seen only during a stack update, and closed before it got a revision."""
     if not (finding.evidence.is_provisional and finding.assessment.is_drift):
         return False
     if finding.state not in (FindingState.RESOLVED, FindingState.OVERWRITTEN):
@@ -96,7 +100,10 @@ def was_undone_without_revision(finding: TrackedFinding) -> bool:
 
 
 def has_postponed_lookup(history: FindingHistory) -> bool:
-    """Return whether another scan must look up an author. That of an unreadable value has to wait."""
+    """Return whether a CloudTrail lookup was left to a later scan.
+
+    Findings whose resource could not be read do not count, because their lookup must wait until it can be.
+    """
     findings = [finding for finding in history.findings if finding.state is not FindingState.UNKNOWN]
     authors = [revision.author for finding in findings for revision in finding.revisions.recent]
     authors += [finding.attribution.author for finding in history.suppressed if finding.assessment.rule_roles]

@@ -1,1 +1,5 @@
-"""Tracks when a stack was scanned, and what its scans no longer compare."""
+"""Tracks whether scans still work, so that a lack of alerts is not mistaken for a lack of drift.
+
+For example, a new service control policy denies SQS. Scans then find no drift in any queue, because they
+cannot read them. These modules turn such failures into problems and notices, which alert.
+"""

@@ -1,12 +1,12 @@
-"""Announces once that a scan no longer compares what an earlier scan did.
+"""Sends one notice when scans stop comparing a property that they compared before.
 
-For example, a deploy replaces a queue's literal policy with a value that cannot be resolved. The history's
-`coverage` has what the last scans compared, by logical id.
+For example, a stack update replaces a queue's literal policy with a value that Driftwarden cannot resolve.
+Edits of that policy could go unnoticed from then on, although no scan fails.
 
-For each resource, the history has a hash per declared path, marked as compared or not. For example,
-`+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a deploy can reorder a
-list. A path was lost if its hash is now compared less often and uncompared more often, so neither a new
-declaration nor a removed one is a loss.
+For each resource, the history's `coverage` has a short hash per declared path, with `+` if it was compared
+and `-` if not. `+1a2b3c-4d5e6f` has one path of each kind. Hashes omit list indexes, because a stack update
+can reorder a list, so one hash can occur several times. Coverage of a path is lost if its hash now has fewer
+`+` and more `-`. Merely adding or removing a declaration changes only one of those counts.
 """
 
 from __future__ import annotations
@@ -41,9 +41,10 @@ _UNCOMPARED: Final = "-"
 
 
 def track_coverage(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
-    """Return the history with the scan's coverage, and a notice for each loss.
+    """Return the history with what this scan compared, and with notices about what it no longer compares.
 
-    A gap that the user can clear is alerted as an incomplete scan instead, and leaves the coverage as it was.
+    A failure that the user can fix, such as a denied read, alerts as an incomplete scan instead. It leaves
+    the resource's stored coverage as it was.
     """
     document = scan.document
     records = scan.inputs.records
@@ -83,7 +84,7 @@ def track_coverage(history: FindingHistory, scan: IndexedScan) -> FindingHistory
 
 
 def _get_comparable_coverage(history: FindingHistory, scan: IndexedScan) -> Mapping[str, str]:
-    """Return the earlier coverage, or none if a difference from it would be no loss."""
+    """Return the earlier coverage, or nothing if a new release or the stack's deletion explains any loss."""
     # Another release can name other gaps. They are no loss unless the stack changed too.
     is_only_upgrade = (
         history.coverage_release != __version__ and history.revision == scan.inputs.stack_revision
@@ -99,7 +100,7 @@ def _iter_loss_notices(
     findings: Sequence[Finding],
     redactor: Redactor,
 ) -> Iterator[Notice]:
-    """Yield one notice for the paths that a hash still watches, and one for the others."""
+    """Yield a low notice for paths where a stored hash still reveals edits, and a high one for the rest."""
     for is_hashed, paths in group_by(lost, lambda path: _is_hashed(path, resource, findings)).items():
         names = [f"{resource.logical_id}:{format_path(path)}".rstrip(":") for path in paths]
         listed = join_names(names, _MAX_NAMED_PATHS)
@@ -127,10 +128,10 @@ def _is_hashed(path: PropertyPath, resource: ResourceResult, findings: Sequence[
 
 
 def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> dict[PropertyPath, str]:
-    """Return why paths were not compared, except for those that cannot be edited.
+    """Return the reason for each path that was not compared, except for paths that cannot be edited.
 
-    The empty path stands for the whole resource. If a path has several reasons, that of an unknown value
-    comes first, then that of a gap, and then that of the resource.
+    The empty path stands for the whole resource. If a path has several reasons, the most specific is used: an
+    unknown expected value, then a gap in the report, and then the reason for the whole resource.
     """
     if resource.outcome is Outcome.NOT_SUPPORTED or record.id_error:
         return {(): resource.reason}
@@ -172,7 +173,11 @@ def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
 
 
 def encode_coverage(record: ResourceState, gaps: Mapping[PropertyPath, str]) -> str:
-    """Return the marked hashes of a resource's declared paths, optional reads and child collections."""
+    """Return a resource's `coverage` text, such as `+1a2b3c-4d5e6f`.
+
+    It has a hash for each declared path, optional property and collection of children. The hash follows `-`
+    if the path is in `gaps` (not compared), and otherwise `+`.
+    """
     undeclared = dict.fromkeys(select_reader(record).optional_properties)
     if parent := find_parent_type(record.resource_type):
         undeclared |= {collection.name: None for collection in parent.children}
@@ -194,7 +199,7 @@ def _hash(path: PropertyPath) -> str:
 
 
 def is_no_longer_compared(path: PropertyPath, before: str, after: str) -> bool:
-    """Return whether a path was lost between two results of `encode_coverage`."""
+    """Return whether a path was compared in `before` but is not in `after` (see `encode_coverage`)."""
     compared = _COMPARED + _hash(path)
     uncompared = _UNCOMPARED + _hash(path)
     has_fewer_compared = after.count(compared) < before.count(compared)

@@ -1,4 +1,9 @@
-"""Announces once that a CloudFormation stack has failed. Its recovery needs no message."""
+"""Sends one notice when a CloudFormation stack gets stuck in a failed status.
+
+For example, a stack reaches UPDATE_ROLLBACK_FAILED. It is still scanned, but its findings cannot be accepted
+or reverted until someone repairs it, which its owner should know before an incident. Its recovery needs no
+message.
+"""
 
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
@@ -6,9 +11,10 @@ from driftwarden.reports.document import Notice, ScanReport
 
 
 def track_failure(before: FindingHistory, after: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return `after` with the stack's `failed_status`, and with a notice if that is new.
+    """Return `after` with the stack's `failed_status`, and with a notice if that status is new.
 
-    A retry that ends in the same status is no news. The notice of a stack also covers its nested stacks.
+    A retry that fails with the same status sends no second notice. A nested stack gets no notice for the
+    failure of its parent, whose notice covers it.
     """
     origin = document.state
     if origin is None or document.during_deploy or origin.failed_status == before.failed_status:

@@ -1,4 +1,9 @@
-"""Records in a finding history the faults that other stacks can share. `outage.py` combines them."""
+"""Records in a stack's history the faults that can hit many stacks at once, such as a service outage.
+
+For example, SQS is unavailable, so two of Shop's queues are not compared. The history stores that fault with
+a hash of each of those gaps (uncompared values), so that a later scan can tell whether the fault has spread.
+`outage.py` combines the faults of an account's stacks into one alert.
+"""
 
 from collections import defaultdict
 from dataclasses import replace
@@ -45,9 +50,10 @@ def _group_gaps(document: ScanReport) -> dict[Fault, _Gaps]:
 
 
 def _may_remain(fault: StackFault, document: ScanReport) -> bool:
-    """Return whether a scan without a fault is no proof of its end.
+    """Return whether a stored fault may still exist, although this scan did not report it.
 
-    A failed scan reads no resource, and its fault can come before the request that had another.
+    A partial scan does not read everything. A failed scan reads no resource, and may have stopped before the
+    request that had the fault.
     """
     if document.is_partial or not fault.affects_reads:
         return True
@@ -67,7 +73,7 @@ def _continue_fault(previous: StackFault | None, gaps: _Gaps, document: ScanRepo
 
 
 def _add_revision(fault: StackFault, added: list[ResourceResult], document: ScanReport) -> StackFault:
-    """Return the fault with what this scan adds as its example."""
+    """Return the fault with a new revision, and this scan's error or new gaps as its example."""
     by_id = {resource.logical_id: resource for resource in added}
     resources = list(by_id.values())[:_MAX_RESOURCES]
     if document.error:

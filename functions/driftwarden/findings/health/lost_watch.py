@@ -1,4 +1,8 @@
-"""Tracks lost watch: a stack that was compared before, but whose scans now compare nothing."""
+"""Detects a scanning outage ("lost watch"): a stack that was compared before can no longer be read at all.
+
+For example, the scanner's role loses its read permissions. Scans still finish, but compare nothing, so no
+drift would be reported. The second such full scan in a row opens a problem that can go to the pager.
+"""
 
 from typing import Final
 
@@ -14,9 +18,9 @@ _KEY: Final = "unreadable"
 
 
 def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with `failed_scans`, and with a problem if its resources stay unreadable.
+    """Count consecutive failed full scans, and open a problem if all resources stay unreadable.
 
-    The first such scan is alerted only as incomplete, because throttling can cause it.
+    The first scan that reads nothing alerts only as incomplete, because throttling can cause it.
     """
     if document.is_partial or document.during_deploy:
         return history
@@ -31,18 +35,18 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
     found = []
     if is_unreadable and count >= RUNS_BEFORE_URGENT:
         found.append(_describe_problem(history, document))
-    # A failed scan does not show that the resources are readable again, so it cannot end the problem.
+    # A failed scan does not show that the resources are readable again, so it cannot clear the problem.
     return history.track_problems(found, lambda p: p.key == _KEY and not has_failed, document.finished_at)
 
 
 def _has_read_nothing(document: ScanReport) -> bool:
-    """A single unreadable resource is an ordinary gap, even if its stack has no other."""
+    """Return whether all resources were unreadable. A stack with only one is just an incomplete scan."""
     resources = [r for r in document.resources if r.outcome not in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     return len(resources) > 1 and all(map(_is_unread, resources))
 
 
 def _is_unread(resource: ResourceResult) -> bool:
-    """A resource with a gap at some path, or with an unresolved reference, was compared apart from that."""
+    """Return whether a failure kept all of a resource from being compared, and not just some values."""
     if resource.references_unresolved or any(gap.path for gap in resource.gaps):
         return False
     return resource.outcome is Outcome.NOT_COMPARED and is_incomplete(resource)

@@ -1,4 +1,9 @@
-"""Records in a finding history a summary of the last scan, and when each resource was last scanned."""
+"""Records in a finding history the outcome of the last scan, and when each resource was last compared.
+
+`driftwarden status` shows the outcome without loading a report. The times limit the search for who made an
+edit. For example, a queue was in sync at 09:00 and has drifted at 10:00, so CloudTrail is searched from
+09:00.
+"""
 
 from datetime import datetime
 from typing import Any, Final
@@ -47,9 +52,9 @@ def _is_conclusive(document: ScanReport) -> bool:
 
 
 def _find_recheck_time(history: FindingHistory, document: ScanReport) -> datetime | None:
-    """Return when a deploy's side effects must be checked again, if at all.
+    """Return when to check again that changes which were attributed to a stack update were not edits.
 
-    Only a conclusive full scan clears the old time.
+    None if there are no such changes. Only a conclusive full scan clears the old time.
     """
     times = list(map(parse_optional_timestamp, document.side_effects.values()))
     if document.is_partial or not _is_conclusive(document):
@@ -62,8 +67,9 @@ def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str
     if not _is_conclusive(document):
         return history.read_at
 
-    # Authors are searched for from a resource's read time on, so it must not advance past an unseen edit. An
-    # unread resource can have one, and what looks like a deploy's side effect can turn out to be one.
+    # CloudTrail is searched from a resource's read time on, so that time must not advance past an unseen
+    # edit. An unread resource can have such an edit, and so can a resource whose change was attributed to a
+    # stack update.
     unsettled = set(document.side_effects)
     for resource in document.resources:
         if resource.cause not in (None, NotComparedCause.UNRESOLVED_TOKEN):

@@ -1,7 +1,8 @@
-"""Tracks the problem that a stack's scans cannot use a stored object, or the key that it needs.
+"""Reports it as a problem when a stack's scans cannot use an S3 object that they need, or its KMS key.
 
-Such a scan still compares and alerts what it can, so this is no lost watch, and is never urgent. The cause is
-usually a policy of the bucket or its key, so the stacks of an account share one outage.
+For example, a bucket policy denies the stack's snapshot, so scans can miss edits of undeclared values. Such a
+scan still compares and alerts what it can, so this is not a scanning outage, and is never urgent. The cause
+is usually a policy of the bucket or its key, so the stacks of an account share one alert (see `outage.py`).
 
 Without s3:ListBucket, S3 reports a missing object as denied. A denied read is therefore a failure only if the
 object is known to exist, for example because `create_object` conflicts.
@@ -23,7 +24,8 @@ class Storage:
 
     Attributes:
         key: The `Problem.key`, and its entry in `FindingHistory.failed_storage`.
-        fault: The name of its fault, and the summary of its problem.
+        fault: The name of its fault, and the summary of its problem. It is hashed into the key of an outage,
+            so rewording it would repeat alerts.
         effect: What is missed while it fails.
     """
 
@@ -70,10 +72,10 @@ StorageErrors: TypeAlias = Mapping[Storage, str]
 
 
 def track_storage(history: FindingHistory, document: ScanReport, errors: StorageErrors) -> FindingHistory:
-    """Return the history with the redacted `errors` of a scan.
+    """Return the history with a scan's storage failures, and with a problem for each that has lasted.
 
     A single failure can be a server error, or a write that another scan made first. The problem therefore
-    opens when the next full scan fails too. Only a full scan ends it.
+    opens when the next full scan fails too. Only a full scan clears it. `errors` must be redacted.
     """
     if document.destroyed:
         errors = dict.fromkeys(_ALL, "")
@@ -94,7 +96,7 @@ def has_failed(history: FindingHistory, storage: Storage) -> bool:
 
 
 def has_problem(history: FindingHistory, storage: Storage) -> bool:
-    """Return whether such a failure has lasted."""
+    """Return whether the failure to use this kind of object has lasted, so that its problem is open."""
     return any(problem.key == storage.key and not problem.ended_at for problem in history.problems)
 
 

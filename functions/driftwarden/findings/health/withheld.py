@@ -1,7 +1,11 @@
-"""Announces once that the scanner's role may not read a value, because it is data.
+"""Sends one notice when a value is not compared because the scanner's role may not read data.
 
-Such a read is called withheld. `FindingHistory.withheld_reads` lists the resources that were announced. A
-resource leaves the list once it is readable, so a later denial is announced again.
+By default, that role reads configuration but not data. For example, it may not decrypt the variables of a
+Lambda function that has a customer managed key. Such a read is called "withheld". It is intended, so the scan
+is not incomplete, but users should learn once that edits of the value are not detected.
+
+`FindingHistory.withheld_reads` lists the resources that have had the notice. A resource leaves the list once
+it is readable, so a later denial gets another notice.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Words the events of the log. `driftwarden history` and the history page only lay them out."""
+"""Puts the events of the log into words, so that `driftwarden history` and the history page agree.
+
+For example, one API call changed three properties of a queue, which logged three `opened` events. They become
+one `EventEntry`, with one title and `by alice (unverified)`. Names and reasons can be chosen by an attacker,
+so they are quoted where they could pass for Driftwarden's own words.
+"""
 
 from __future__ import annotations
 
@@ -46,11 +51,11 @@ _OUTCOMES: Final = {
     "stopped": "the revert was stopped",
     "failed": "the revert failed, and its audit record has the error",
 }
-"""The gate logs a `RevertStatus` or a `RunStatus` as the reason of an outcome."""
+"""Words for the `RevertStatus` or `RunStatus` that the approval gate logs as the reason of an outcome."""
 
 
 class Actor(NamedTuple):
-    """Who acted, such as `probably by bob`, and how the log got that name. Empty if nobody did."""
+    """Who acted, such as `probably by bob`, and how far that name can be trusted. Empty if nobody acted."""
 
     text: str = ""
     source: Literal["verified", "self-reported", "unverified", ""] = ""
@@ -83,7 +88,10 @@ class EventEntry:
 
     @property
     def is_request_step(self) -> bool:
-        """Whether it happened to a revert. `approved` must not read as if someone had approved the edit."""
+        """Whether the event is a step of a revert request, such as `approved`.
+
+        Its title must then name the revert, or it would read as if someone had approved the edit.
+        """
         return self.first.event not in SCAN_EVENTS and self.first.event is not EventType.REVERTED
 
     @property
@@ -95,24 +103,25 @@ class EventEntry:
 
     @property
     def title(self) -> str:
-        """The edit, or its revert."""
+        """What the event is about: the edit, or `the revert of "..."` for a step of a revert request."""
         if self.is_request_step:
             return f'the revert of "{self.edit_title}"'
         return self.edit_title
 
     @property
     def mark(self) -> str:
-        """The warning with which a revert was requested or decided."""
+        """The warning, such as `REOPENS ACCESS`, with which a revert was requested or decided, or ""."""
         if self.first.event in _GATE_ACTIONS:
             return self.first.mark
         return ""
 
     @property
     def actor(self) -> Actor:
-        """Who acted. For `reverted`, that is its requester.
+        """Who acted, and how far that name can be trusted. For `reverted`, that is the requester.
 
-        A scanner or a responder can write any name into the scans' log. Only the gate can write its own log,
-        and it marks each name that is not from CloudTrail.
+        Only the approval gate can write its own log. A name there is `verified` if the gate got it from
+        CloudTrail, and otherwise `self-reported`. Every name in the scans' log is `unverified`, even if a
+        scan took it from CloudTrail, because a scanner or a responder could put any name there.
         """
         event = self.first
         name = event.actor.removesuffix(SELF_REPORTED)
@@ -130,7 +139,7 @@ class EventEntry:
 
     @property
     def time_label(self) -> str:
-        """A word for a scan's time, if that would otherwise read as the time of the author's write."""
+        """`found` or `seen` if the time is that of a scan, and could be mistaken for the time of the edit."""
         if self.first.actor and self.first.event in _FOUND_EVENTS:
             return "found"
         if self.first.actor and self.first.event in (EventType.ATTRIBUTED, EventType.ENDED):
@@ -139,7 +148,7 @@ class EventEntry:
 
     @property
     def reason(self) -> str:
-        """A person's reason, in quotes that keep it apart from our own words. Or why something ended."""
+        """The reason that a person gave, in quotes, or else why the finding closed or the revert ended."""
         event = self.first
         if event.reason and event.event in _ACTIONS:
             return format_json(event.reason)
@@ -147,7 +156,7 @@ class EventEntry:
 
     @property
     def details(self) -> list[str]:
-        """The rule, the deadline, the plan and the execution, as far as the event has them."""
+        """The ignore rule, the deadline, the plan and the execution, as far as the event has them."""
         event = self.first
         details = []
         if event.ignore_rule:
@@ -164,11 +173,15 @@ class EventEntry:
 
 
 def sort_events(events_by_object: Mapping[LogObject, Sequence[FindingEvent]]) -> list[FindingEvent]:
-    """Return the events, oldest first. Each has the construct path of its finding, which the gate's lack."""
+    """Return the events of all log objects, oldest first.
+
+    The approval gate logs no construct paths, so they are copied from other events of the same finding.
+    """
     ranked: list[tuple[tuple[datetime, int], FindingEvent]] = []
     reverted = set()
-    # Each writer's names are in order. Within one second, scans come before the gate. The exceptions are the
-    # end that a revert causes, which has the time of that revert, and what follows that end.
+    # Object names sort in the order in which each log was written. Within one second, scans come before the
+    # gate. The exceptions are the closure that a revert causes, which has the time of that revert, and what
+    # follows that closure.
     for log_object in sorted(events_by_object, key=lambda item: item.name):
         for event in events_by_object[log_object]:
             moment = (event.finding_id, event.occurred_at)
@@ -195,19 +208,19 @@ def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:
 
 
 def describe_execution(arn: str) -> str:
-    """Say how to find who submitted a decision."""
+    """Tell the reader how to verify who submitted a decision, given its Step Functions execution."""
     return escape_controls(f"To verify who decided, check in CloudTrail who started {arn}")
 
 
 def quote_name(name: str) -> str:
-    """Quote a name such as `ann (verified)`, whose end would read as our own statement."""
+    """Quote a name with unusual characters, so that `ann (verified)` cannot pass for a verified name."""
     if _PLAIN_NAME.fullmatch(name):
         return name
     return format_json(name)
 
 
 def _build_edit_key(event: FindingEvent) -> EditKey:
-    """The rule is left out, because an entry is one step, which can be for several edits."""
+    """Return an event's grouping key. It omits the severity rule, as one step can cover several edits."""
     outcome = (event.event, event.actor, event.reason)
     details = (event.ignore_rule, event.expires, event.plan_id, event.execution, event.mark)
     context = (event.stack_id, event.logical_id, event.occurred_at, outcome, details)

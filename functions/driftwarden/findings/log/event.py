@@ -1,4 +1,8 @@
-"""The model of one line in the event log. `make schemas` generates `event.schema.json`."""
+"""The model of one line in the event log. `make schemas` generates `event.schema.json`.
+
+For example, a reverted edit has the events `opened`, `requested`, `approved`, `reverted` and `ended`. The log
+cannot be changed, so a secret could never be removed from it. Events therefore contain no property values.
+"""
 
 from datetime import datetime
 from enum import StrEnum
@@ -36,11 +40,11 @@ SCAN_EVENTS: Final = frozenset({"opened", "changed", "attributed", "accepted", "
 RECENT_DAYS: Final = 30
 """The period of the history page, and of `history` without arguments."""
 SELF_REPORTED: Final = " (self-reported)"
-"""The gate appends this to each name that it did not get from CloudTrail."""
+"""The approval gate appends this to each name that a caller stated, and CloudTrail did not confirm."""
 ALREADY_RESTORED: Final = "alreadyRestored"
 """The reason of an approved change that needed no write."""
 _OLD_REVERT_REASON: Final = "a revert restored the expected value"
-"""Up to version 0.11.0, only this reason showed that a revert ended a finding."""
+"""Up to version 0.11.0, only this reason showed that a revert closed a finding. Do not reword it."""
 
 
 class FindingEvent(VersionedModel, StackFieldsMixin):
@@ -50,19 +54,22 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         occurred_at: When a scan saw the change, or when the person or the gate acted (UTC).
             `attributed` for a value that is no longer live has the time at which a scan found that value.
         title: What the finding is, such as `versioning is disabled`. Earlier releases wrote none.
-        actor: Who made the edit (with any doubt), or who undid, accepted, ignored, requested or decided.
-        author: `actor` without its doubt, such as `ann or bob`, if it has any. `certainty` is the doubt.
+        actor: Who made the edit, such as `probably ann`, or who undid, accepted, ignored, requested or
+            decided.
+        author: If it is uncertain who made the edit: the bare names in `actor`, such as `ann or bob`.
+            `certainty` then says how uncertain.
         request_id: The `eventID` of that author's request in CloudTrail, if it is known. Earlier releases
             wrote none.
-        ignore_rule: The rule that hides the finding, such as `ignore rule 2 (line 9)`.
-        reason: The reason that the person gave, or why the finding or the request ended.
-            `attributed` has one only if it names who ended the finding.
+        ignore_rule: The ignore rule that suppresses the finding, such as `ignore rule 2 (line 9)`.
+        reason: The reason that the person gave, or why the finding closed or the request ended. `attributed`
+            has a reason only if it names who undid the edit.
         expires: The last day of an acceptance or ignore rule, or the deadline of a request.
         plan_id: The plan of a revert request.
-        execution: The ARN of the execution that submitted a decision. CloudTrail shows who started it.
+        execution: The ARN of the execution that submitted a decision. Look it up in CloudTrail to verify who
+            decided.
         first_seen: When a scan found the edit.
-        remains_live: The finding has ended, but its value may still be live.
-        is_end_by_revert: The event is `ended`, and a revert ended the finding.
+        remains_live: The finding has closed, but its value may still be live.
+        is_end_by_revert: The event is `ended`, and a revert closed the finding.
         mark: The warning in the subject of the request, such as `REOPENS ACCESS`.
         report_key: Key of the report page that has the finding's values.
         audit_key: Key of the outcome of a revert request.
@@ -102,7 +109,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
 
     @property
     def is_end(self) -> bool:
-        """Whether it says that the finding ended, or who ended it."""
+        """Whether the event says that the finding closed, or adds later who undid its edit."""
         return self.event is EventType.ENDED or (self.event is EventType.ATTRIBUTED and bool(self.reason))
 
     def upgrade(self) -> Self:

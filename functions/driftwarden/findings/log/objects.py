@@ -1,4 +1,9 @@
-"""The event log: JSON Lines objects in the reports bucket, which are created once and never changed."""
+"""Writes, lists and parses the event log's S3 objects, which are created once and never changed.
+
+Each object has JSON Lines about one stack and one day. Scanners and the approval gate write under different
+prefixes, so that IAM can keep them apart. For example, a compromised scanner logs an `approved` event under
+its own prefix. That line is skipped when it is read, because only the gate logs approvals.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +24,9 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, order=True)
 class LogObject:
-    """Identifies the events of one writer, stack and day. `prefix` is `SCAN_LOG` or `GATE_LOG`.
+    """Identifies one S3 object of the log, with events of one stack and day.
 
-    A listing also sets `size` in bytes, and `written_at` in Unix time.
+    `prefix` is `SCAN_LOG` or `GATE_LOG`. A listing also sets `size` in bytes, and `written_at` in Unix time.
     """
 
     prefix: str
@@ -50,7 +55,11 @@ class LogObject:
         return body
 
     def parse(self, body: bytes) -> Iterator[FindingEvent]:
-        """Yield the events in `body`. IAM controls only the key, so a line must agree with it."""
+        """Yield the valid events in `body`, and log a warning for any other line.
+
+        IAM restricts the keys that a role can write, but not the content. An event is therefore skipped if it
+        is about another stack than the key, or belongs under the other prefix.
+        """
         for line in body.splitlines():
             try:
                 event = FindingEvent.parse(line)
@@ -77,7 +86,7 @@ def write_events(bucket: ReportBucket, prefix: str, stack: StackId, bodies: Mapp
 
 
 def list_log(bucket: ReportBucket, prefix: str, since: str = "", until: str = "~") -> Iterator[LogObject]:
-    """Yield the objects of one writer between two `YYYY-MM-DD` days, inclusive, oldest first.
+    """Yield the objects under one log prefix between two `YYYY-MM-DD` days, inclusive, oldest first.
 
     Raises:
         PublishError: s3:ListBucket failed.

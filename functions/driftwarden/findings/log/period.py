@@ -1,7 +1,8 @@
 """Loads every event of a period, for a search or an audit. `recent.py` loads a bounded number, for a page.
 
-Scanners and the approval gate each write a log in S3. A scanner first saves its events in the stack's finding
-history, where they are pending until it copies them to the log. This module reads all three.
+For example, an auditor asks for all edits in March, and no event may be missing. Scanners and the approval
+gate each write a log in S3. A scanner first saves its events in the stack's finding history, where they are
+pending until it copies them to the log. This module reads all three places.
 """
 
 from __future__ import annotations
@@ -99,7 +100,8 @@ class LogReader:
     def load_edits(self, period: Period) -> RecentEvents:
         """Return all events of the edits that have an event on or after the period's first day.
 
-        An earlier event names an edit's author, and a later event says how the edit ended.
+        This includes events outside the period, because an earlier event says who made an edit, and a later
+        event says how its finding closed.
         """
         log = self.load_events(Period(period.since, ""))
         events = [event for own in log.events.values() for event in own]

@@ -1,4 +1,9 @@
-"""Loads the newest events of the log, with a bounded number of requests and bytes."""
+"""Loads the newest events of the log for the history page, with a bounded number of requests and bytes.
+
+The log grows without limit, but the page must be built within a Lambda function's time and memory. For
+example, if the last 30 days have 3,000 log objects, at most the newest 1,000 are read. The result says what
+was left out, so that the page does not look complete when it is not.
+"""
 
 from __future__ import annotations
 
@@ -30,11 +35,11 @@ MAX_LISTED_PER_DAY: Final = 20_000
 
 
 class EventCache(VersionedModel):
-    """What the last run of the page function read.
+    """What the function that builds the status and history pages read last time, to save S3 requests.
 
     Attributes:
         bodies: The text of log objects, by key. They never change, so each is read only once.
-        keys: Those of the `LogListing`.
+        keys: The S3 keys of the log objects that it listed.
         summaries: The ETag of each fleet's report, by key.
         written_at: When both pages were written. None if that failed.
     """
@@ -67,8 +72,8 @@ class RecentEvents:
 
     Attributes:
         has_older: The period has more objects than the limits allow.
-        omitted: A sentence about each newer part of the log that is missing.
-        errors: Those of the sentences whose cause is a failed read.
+        omitted: A sentence about each part of the log that is missing for another reason than its age.
+        errors: The sentences in `omitted` whose cause is a failed read.
         bodies: The content of the next `EventCache`.
         incomplete_days: The days of the objects that `omitted` names.
     """
@@ -95,7 +100,7 @@ class RecentEvents:
 
 
 def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
-    """List up to `MAX_OBJECTS` objects of both writers.
+    """List up to `MAX_OBJECTS` of the newest log objects of the scanners and the approval gate.
 
     Raises:
         PublishError: s3:ListBucket failed.
@@ -140,7 +145,8 @@ def read_objects(
 ) -> None:
     """Add the events of log objects to `recent`, and name there each object that cannot be read.
 
-    Only the objects that are not `cached` are read, and only those that an `earlier` result lacks are parsed.
+    Log objects never change, so work is reused: a body in `cached` (by S3 key) is not downloaded again, and
+    the events in an `earlier` result are not parsed again.
     """
 
     def read(item: LogObject) -> str | PublishError:

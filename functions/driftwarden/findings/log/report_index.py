@@ -2,7 +2,8 @@
 
 The event log cannot be changed, so it contains no physical id and no value: a secret could never be removed
 from it. Each event of a scan names that scan's report instead. A report is redacted, is kept as long as the
-log, and can be deleted. This module reads those reports on demand, and stores nothing.
+log, and can be deleted. For example, the event about a bucket's policy has only the logical id `Receipts`,
+and its report has the bucket's name. This module reads those reports on demand, and stores nothing.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ class ReportIndex:
             yield from (item.physical_id, item.values)
 
     def get_write(self, event: FindingEvent) -> ChangeActor | None:
-        """Return the write whose author an event names, with its time and operation, if a report has it."""
+        """Return the API call behind an event's author, with its time and operation, if a report has it."""
         item = self._reported.get(_locate(event))
         if item and item.write and item.write.summary == event.actor and not event.is_end:
             return item.write
@@ -102,7 +103,7 @@ def _list_sources(timeline: EditTimeline) -> list[_Source]:
     if not first.resource_type:
         return []
     events = [event for event in timeline.events if event.report_key]
-    # An end has the value of an earlier event, so its report is needed only if that event has expired.
+    # A closure has the value of an earlier event, so its report is needed only if that event has expired.
     with_value = [event for event in events if not event.is_end]
     return list(map(_locate, with_value or events or [first]))
 

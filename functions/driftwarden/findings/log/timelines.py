@@ -1,7 +1,8 @@
-"""Groups the events of the log into one timeline for each edit.
+"""Groups the events of the log into one timeline for each edit, which is one row of the history.
 
-A finding keeps its id when the same edit is made again, so its events are first split at each end. The
-findings of one edit then share a timeline if they have the same start and state.
+A finding is not the same as an edit. For example, Alice opens a port in March and again in May. Both times
+the finding has the same id, so its events are split into two timelines where it closed. Conversely, one API
+call can cause several findings, which share a timeline if they have the same start and state.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 
 
 class EditState(StrEnum):
-    """What the last events say about an edit."""
+    """The state of an edit according to its last events. `ENDED` is any closure not listed before it."""
 
     OPEN = "open"
     ACCEPTED = "accepted"
@@ -46,9 +47,11 @@ class EditTimeline:
     """The events of an edit, oldest first.
 
     Attributes:
-        values: For each of its values, oldest first, the event with the value's severity and any author.
-        closed: The event that says who accepted, ignored, reverted or ended the edit.
-        written: The last write of a revert since the edit got that value.
+        values: One event for each live value that the edit had, oldest first. It has the value's severity,
+            and who set it if that is known.
+        closed: The event that says who accepted, ignored, reverted or undid the edit, or why it closed.
+        written: The last `reverted` event since the edit got its latest value, even if no scan has confirmed
+            that write.
     """
 
     events: list[FindingEvent] = field(default_factory=list)
@@ -59,7 +62,11 @@ class EditTimeline:
 
     @property
     def made(self) -> FindingEvent | None:
-        """The last of `values` for a live edit. For an edit that is over, the first of its worst values."""
+        """The event that represents the edit, with its severity and who made it.
+
+        That is the latest of `values`. Once the state is reverted or ended, it is the first of the most
+        severe.
+        """
         if self.state.is_over:
             return min(self.values, key=rank_event, default=None)
         return next(reversed(self.values), None)
@@ -78,7 +85,7 @@ class EditTimeline:
             self.written = None
             self._set_state(EditState.OPEN, None)
         elif event.event in _LIVE_STATES:
-            if self._hides_new_value(event):  # Its actor hid the value. Nobody looks up who set the value.
+            if self._hides_new_value(event):  # Its actor suppressed the value, and did not set it.
                 self.values.append(event.model_copy(update={"actor": "", "reason": ""}))
             self._set_state(_LIVE_STATES[event.event], event)
         elif event.is_end:
@@ -99,7 +106,11 @@ class EditTimeline:
         return is_later_request or event.event in _LIVE_STATES
 
     def _hides_new_value(self, event: FindingEvent) -> bool:
-        """The log has no values. But an acceptance or a rule is logged again if it hides another value."""
+        """Return whether an `accepted` or `ignored` event suppresses a value that the timeline lacks.
+
+        The log has no values, so this is inferred: the severity or title differs, or the same acceptance or
+        ignore rule was logged again, which happens when it suppresses another value.
+        """
         last = self.made
         if last is None or (last.severity, last.title) != (event.severity, event.title):
             return True
@@ -123,7 +134,7 @@ def rank_event(event: FindingEvent) -> int:
 
 
 def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
-    """Put each event of `sort_events` into one timeline. The one with the latest event is first."""
+    """Group the result of `sort_events` into timelines. The timeline with the latest event comes first."""
     keyed = []
     for own in group_by(events, lambda event: (event.stack_id, event.finding_id)).values():
         repeats = Counter[object]()
@@ -146,7 +157,7 @@ def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
 
 
 def _split_at_ends(events: Sequence[FindingEvent]) -> list[EditTimeline]:
-    """Split the events of one finding. A decision or an outcome stays with its request."""
+    """Split one finding's events each time that it reopens. A decision or outcome stays with its request."""
     timelines = [EditTimeline()]
     by_plan: dict[str, EditTimeline] = {}
     for event in events:

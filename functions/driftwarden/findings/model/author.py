@@ -1,4 +1,10 @@
-"""What event history shows about the author of a finding's value."""
+"""Stores who made an edit according to CloudTrail event history, and how certain that is.
+
+CloudTrail records API calls, not property values, and delivers them minutes late. The answer can therefore be
+uncertain, or change later. For example, the role Release and Alice both call SetQueueAttributes between two
+scans. Each is a `Writer`, and the `Author` of the queue's new timeout lists both. Had only Release written,
+it could be the confirmed author, which an ignore rule with `by = "Release"` needs before it applies.
+"""
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
@@ -10,13 +16,13 @@ from driftwarden.core.json_model import OptionalTime, Time
 from driftwarden.core.stored_dataclasses import StoredDataclass
 
 CLOUDFORMATION_TOOL: Final = "CloudFormation"
-"""The `Writer.tool` of a request that CloudFormation made for its caller."""
+"""The `Writer.tool` of an API call that CloudFormation made on behalf of its caller."""
 SDK_TOOL: Final = "an AWS SDK"
-"""The `Writer.tool` of a program that names only its SDK. cdkd uses the SDK for JavaScript."""
+"""The `Writer.tool` of a client that names only its SDK. cdkd uses the SDK for JavaScript."""
 
 
 class AuthorState(StrEnum):
-    """The result of the test for a confirmed author."""
+    """Whether CloudTrail shows that a single automated role, and nobody else, set a value."""
 
     CONFIRMED = "confirmed"
     """One role wrote the value, and no other identity can have."""
@@ -27,17 +33,23 @@ class AuthorState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AuthorQuery:
-    """What a lookup needs to know about a value, which may no longer be live.
+    """What is needed to search CloudTrail again for the API call that set a value.
+
+    It is stored because CloudTrail can deliver the record after the value has been overwritten. The value
+    itself is kept only as hashes, which are compared with those of a call's parameters.
 
     Attributes:
-        after: Start of the last scan that did not show the value. If None, the last deploy is used.
+        after: Start of the last scan that did not show the value. If None, the search starts at the last
+            stack update.
         seen_at: When a scan first showed it.
-        scalar_hashes: Of a scalar's spellings, or of the scalars in a list or map. None of a masked value.
+        scalar_hashes: Hashes of each way to write a scalar value, or of the scalars in a list or map. Empty
+            for a masked value.
         is_removed: The property or element no longer exists.
-        key_parts: For a tag, a list element or a child: hashes of what a request needs to name it.
-        added: Hashes of the terms that the expected value lacks (see `queries.py`).
-        removed: If no term was added, hashes of those that only the expected value has.
-        is_policy: The terms are those of policy statements.
+        key_parts: For a tag, a list element or a child resource: hashes of the identifiers that an API call
+            needs to name it.
+        added: Hashes of the parts of the value that the expected value lacks (see `queries.py`).
+        removed: If no part was added, hashes of the parts that only the expected value has.
+        is_policy: `added` and `removed` describe policy statements.
         skipped_after: For a revision that does not follow the one that it replaced: when that one was
             released. A revision that was registered since then may have been copied.
     """
@@ -64,16 +76,21 @@ class AuthorQuery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Writer:
-    """An identity that wrote a property, with the write that explains the value best. All texts are redacted.
+    """A principal that wrote a property, with its API call that best explains the value.
+
+    All texts are redacted.
 
     Attributes:
-        key: Identifies the identity in all stacks and accounts (see `WriteEvent.identity`). Use nothing else
+        key: Identifies the principal in all stacks and accounts (see `WriteEvent.identity`). Use nothing else
             to compare two writers.
         person: The most specific name in the CloudTrail record. A caller can choose it.
         role: The caller's role as it is written for the stack (see `core/roles.py`), or "".
-        is_tool: The role is not in a person's session, so it can be confirmed, and match a `by` rule.
+        is_tool: It is an automated role: its session shows no sign of a person, such as the console or MFA.
+            Only such a role can be a confirmed author, and match an ignore rule with `by`. The field `tool`
+            is unrelated, and names the client software.
         is_service: An AWS service made the write for a resource of its own, as EMR does for a cluster.
-        is_from_change_event: Only a change event shows the write. Event history does not have it yet.
+        is_from_change_event: Only an EventBridge event shows the write. CloudTrail event history does not
+            have it yet.
         time: The text of the record's `eventTime`.
         certainty: See `ChangeActor`.
         is_earlier: The write did not set the live value. A later write may have copied from it.
@@ -94,18 +111,18 @@ class Writer:
 
     @property
     def name(self) -> str:
-        """For example `role Release` for a tool, and `alice (role Admin)` or `alice` for a person."""
+        """For example `role Release` for automation, and `alice (role Admin)` or `alice` for a person."""
         if self.is_tool:
             return f"role {self.role}"
         return self.to_actor().name
 
     @property
     def is_manual(self) -> bool:
-        """Whether it is neither a tool, nor an AWS service, nor CloudFormation on behalf of its caller."""
+        """Whether a person wrote directly, and not an automated role, an AWS service or CloudFormation."""
         return not (self.is_tool or self.key.startswith("service/") or self.tool == CLOUDFORMATION_TOOL)
 
     def to_actor(self) -> ChangeActor:
-        """Return the form that reports and alerts have."""
+        """Return this writer as the `ChangeActor` that reports and alerts show."""
         return ChangeActor(
             person=self.person,
             role=self.role,
@@ -119,15 +136,17 @@ class Writer:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Author:
-    """Who wrote one value. Alerts, rules, `explain` and plans all use this. All texts are redacted.
+    """The result of searching CloudTrail for who set one value.
+
+    Alerts, ignore rules, `explain` and revert plans all use it. All texts are redacted.
 
     Attributes:
         role: The confirmed role, or the only one that can still be confirmed (see `core/roles.py`).
-        identities: Everyone who wrote the property since the last scan, the likeliest author first.
+        identities: Every principal that wrote the property since the last scan, the likeliest first.
         has_gaps: Someone else may have written it, because some writes were not read or name no resource.
-        doubt: Why no author is confirmed.
+        doubt: Why no role is confirmed, as a clause that can follow "because".
         lookup_error: Set if event history could not be read. `doubt` then has the cause and the remedy.
-        query: Set while a later lookup can change the result. Without it, the author is final.
+        query: Set while another search of CloudTrail can change the result. Without it, the result is final.
     """
 
     state: AuthorState
@@ -147,22 +166,25 @@ class Author:
 
     @property
     def is_postponed(self) -> bool:
-        """Whether the lookup was left to a later scan, so that other stacks' alerts would not wait for it."""
+        """Whether the lookup was left to a later scan, so that it does not delay other stacks' alerts."""
         return self.lookup_error == "postponed"
 
     @property
     def writers(self) -> tuple[Writer, ...]:
-        """The identities that can have set the live value."""
+        """The principals that may have set the live value."""
         return tuple(writer for writer in self.identities if not writer.is_earlier)
 
     @property
     def earlier_writers(self) -> tuple[str, ...]:
-        """The names of the other identities."""
+        """The names of the principals that wrote the property too, but did not set the live value."""
         return tuple(writer.name for writer in self.identities if writer.is_earlier)
 
     @property
     def who(self) -> ChangeActor | None:
-        """The likeliest write, as reports and alerts have it. None if no known write explains the value."""
+        """The API call that most likely set the value, or None if no known call explains it.
+
+        Its certainty drops to "resource only" if another principal may have set the value instead.
+        """
         if not self.writers:
             return None
         first, *others = self.writers
@@ -173,21 +195,23 @@ class Author:
 
     @property
     def lacks_trail_record(self) -> bool:
-        """Whether a later lookup may find the write, because CloudTrail shows none of the property yet."""
+        """Whether CloudTrail shows no write of this property yet, but a later lookup may find one."""
         has_trail_record = any(writer.certainty != "resource only" for writer in self.writers)
         return self.state is AuthorState.PENDING and not has_trail_record and self.lookup_error != "denied"
 
     @property
     def predates_scans(self) -> bool:
-        """Whether the lookup is for a value that the first scan of its resource already showed."""
+        """Whether the first scan of the resource already showed the value. False once the result is final."""
         return self.query is not None and not self.query.after
 
     def explain_missing(self, *, is_recent: bool, is_initial: bool = False) -> MissingAuthor | None:
-        """Return why there is no `who`, or None if there is one.
+        """Return why nobody can be named for the edit, or None if `who` names someone.
 
         Args:
-            is_recent: The value was found so shortly before the lookup that CloudTrail can be late.
-            is_initial: The stack's first scan showed the value. A final author no longer knows that.
+            is_recent: The value was found so shortly before the lookup that CloudTrail may not have delivered
+                its record yet.
+            is_initial: The stack's first scan showed the value. The caller must say so, because
+                `predates_scans` depends on `query`, which a final result no longer has.
         """
         if self.writers:
             return None

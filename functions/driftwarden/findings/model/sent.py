@@ -1,4 +1,9 @@
-"""What subscribers and sinks have received. Only `notifications` adds to it."""
+"""Records what subscribers and sinks have received, so that alerts are deduplicated.
+
+For example, the log says that revision 2 of a finding was sent to the SNS topic. Later scans find revision 2
+again and send nothing, until an edit creates revision 3. The pager and chat have records of their own, so a
+failed delivery to one destination can be retried alone. Only `notifications` adds to the log.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
@@ -20,10 +25,10 @@ class SentAlert:
 
     Attributes:
         revision: The revision that it described.
-        level: The severity; None for an end or a notice. Use `is_open` to tell.
+        level: The severity; None for a closure or a notice. Use `is_open` to tell.
         live_hash: See `TrackedFinding`.
-        is_digest_only: The finding has had no alert since it last opened.
-        pending_revisions: Those that had an alert while their author was pending.
+        is_digest_only: Since the finding last opened, it has only been in the digest, and never in an alert.
+        pending_revisions: The revisions that alerted before CloudTrail had shown who made them.
         grouping: Why it had no message of its own, such as `cause` or `inventory`; or "".
         digest_reason: If it went to the digest, the value of its `DigestReason`. Version 0.11.0 stored none.
         incident: The name of the incident that an urgent message opened.
@@ -43,36 +48,40 @@ class SentAlert:
 
     @property
     def is_open(self) -> bool:
-        """Whether it said that the finding or problem is open."""
+        """Whether the alert said that the finding or problem is open."""
         return self.level is not None
 
     @property
     def awaits_end(self) -> bool:
-        """Whether the finding is open, and has had an alert since it opened."""
+        """Whether subscribers were last told that the finding is open, and not only in the digest."""
         return self.is_open and not self.is_digest_only
 
     def has_outdated_id(self, masked_id: str) -> bool:
-        """Return whether it showed an id of a masked path, and that is not the finding's `masked_id` now."""
+        """Return whether subscribers know an open finding by an id that no longer works.
+
+        That can happen if its path contains a masked secret. `masked_id` is the finding's present id.
+        """
         return self.awaits_end and self.masked_id not in ("", masked_id)
 
     def as_ended(self) -> Self:
-        """Return the alert as one that needs no reminder, and no message about an end."""
+        """Return a copy that counts as closed, so that no reminder and no closure message follows."""
         return replace(self, level=None)
 
     def is_open_at_least(self, level: SeverityLevel) -> bool:
-        """Return whether it said that the finding is open, with this severity or a higher one."""
+        """Return whether the alert said that the finding is open, with at least this severity."""
         return self.level is not None and self.level.is_at_least(level)
 
 
 class IncidentMember(LenientModel):
-    """A finding, problem or notice that keeps an incident open.
+    """A finding, problem or notice that keeps a pager incident open.
 
     Attributes:
         stack: As `build_stack_path` formats it; "" for a problem of a fleet or an account.
         id: Its key in `SentLog.urgent`.
         value_id: Identifies the value that the pager got.
-        is_brief: It was already undone or hidden when it was sent, so it ends with the next run.
-        is_pending: Its message has not been published yet, or the topic had no confirmed subscriber.
+        is_brief: It was already undone or suppressed when it was sent, so it stops keeping the incident open
+            with the next run.
+        is_pending: Its message has not been published yet, or the SNS topic had no confirmed subscriber.
     """
 
     stack: str
@@ -83,32 +92,35 @@ class IncidentMember(LenientModel):
 
 
 class Incident(LenientModel):
-    """An urgent message that was sent at `paged_at`, and whose end has not been sent."""
+    """A pager incident that was opened at `paged_at`, and for which no all-clear has been sent yet."""
 
     paged_at: Time
     members: list[IncidentMember]
 
     def merge(self, later: Self) -> Self:
-        """Return the incident with the members of a repeated message."""
+        """Return the `later` incident of the same name, with the members of both."""
         members = {(member.stack, member.id): member for member in (*self.members, *later.members)}
         return later.model_copy(update={"members": list(members.values())})
 
 
 class SentLog(LenientModel):
-    """The alerts about the facts of one stored object.
+    """What was sent about the findings, problems and notices of one stack, fleet, account or rule file.
 
-    The fields from `known_authors` on concern all stacks of a fleet, so its stacks leave them empty.
+    The fields from `known_authors` on concern all stacks of a fleet. The fleet stores them, and the histories
+    of its stacks leave them empty.
 
     Attributes:
-        alerts: The last alert on the owner's or the shared topic, by the id of its subject.
-        urgent: The same for the urgent topic.
+        alerts: The last alert on the owner's or the shared SNS topic, by the id of the finding, problem or
+            notice.
+        urgent: The same for the pager's SNS topic.
         chat: The same for chat. None while it equals `alerts`, so a new channel gets no old alerts.
         incidents: The open incidents, by name. A fleet's stack has one only until the fleet has stored it.
         sinks: Fingerprint of the last delivered update, by sink name and finding key.
-        known_authors: When each author last edited, by scope (see `notifications/known_authors.py`).
-        recent_causes: When each cause was last sent, for a few minutes.
+        known_authors: When each automated role that has already alerted last made an edit, by scope (see
+            `notifications/known_authors.py`).
+        recent_causes: When each `Cause` last alerted. It is kept for a few minutes, as a rate limit.
         notice_times: When the messages of the last hour with notices about no stack were sent.
-        claimed_at: When a sender began to deliver. Other senders then leave the delivery to it.
+        claimed_at: When a function began to deliver these alerts. Concurrent functions then leave them to it.
     """
 
     alerts: dict[str, Annotated[SentAlert, StoredDataclass()]] = Field(default={})

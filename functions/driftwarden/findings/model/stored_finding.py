@@ -1,7 +1,7 @@
-"""Maps a `TrackedFinding` to its stored form, which is one JSON object for all its parts.
+"""Converts between a `TrackedFinding`, whose fields are in groups, and the flat JSON object that is stored.
 
-For example, `finding.timeline.first_seen` is stored as `firstSeen`, beside `key`. Other releases read and
-write the same objects, so the stored form must not depend on how the fields are grouped in memory.
+For example, `finding.timeline.first_seen` is stored as `firstSeen`, beside `key`. Older and newer releases
+read and write the same objects, so regrouping the fields in memory must not change the stored form.
 """
 
 from typing import Annotated, Any, Final

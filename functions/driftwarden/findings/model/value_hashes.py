@@ -1,4 +1,9 @@
-"""Hashes the live value of a finding, so that a later scan can tell whether it changed."""
+"""Hashes the live value of a finding, so that a later scan can tell whether it was edited again.
+
+For example, a timeout that goes from 60 to 90 gets a new hash, and so a new alert. The hash is of the
+redacted value, in which all secrets look the same. For a masked value, a keyed hash of the real value is
+appended.
+"""
 
 from __future__ import annotations
 
@@ -23,16 +28,19 @@ def identify_value(finding: Finding) -> str:
 
 
 def has_keyed_hash(value_hash: str) -> bool:
-    """Return whether a result of `identify_value` is of a masked value, and the scan had a key."""
+    """Return whether a result of `identify_value` includes the keyed hash that tells secrets apart."""
     return len(value_hash) > _SHOWN_HASH_DIGITS
 
 
 def has_redacted_value(value_hash: str, finding: Finding) -> bool:
-    """Return whether a result of `identify_value` is of a value that looks like the finding's."""
+    """Return whether `value_hash` is of the finding's live value, ignoring any masked secrets in it."""
     return value_hash.startswith(hash_shown_value(finding.live))
 
 
 def hash_shown_value(value: Any) -> str:
-    """Hash a redacted value. The expected value has no part in it, so a deploy cannot change a finding."""
+    """Return 32 hexadecimal digits of the SHA-256 hash of a redacted value's JSON.
+
+    A finding's hash covers only its live value, so a new expected value does not look like a new edit.
+    """
     text = strip_fingerprints(json.dumps(to_json_value(value), sort_keys=True))
     return hashlib.sha256(text.encode()).hexdigest()[:_SHOWN_HASH_DIGITS]

@@ -1,4 +1,5 @@
-"""Tracks news other than drift, such as a new rule.
+"""Tracks notices: one-off events other than drift that subscribers should hear of.
 
-Start at `pending.py`, which makes sure that each notice is sent once.
+For example, someone adds an ignore rule, or a stack is deleted. Start at `pending.py`, which makes sure that
+each notice is sent once.
 """

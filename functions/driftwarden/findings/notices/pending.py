@@ -1,10 +1,12 @@
-"""Tracks notices across scans, so that each notice is alerted once.
+"""Deduplicates notices (one-off events other than drift), so that each alerts only once.
 
-A notice is pending until it is sent. It is active while scans keep reporting its cause, such as an accepted
-critical finding. An active notice does not become pending again.
+For example, Alice accepts a critical finding. Every later scan sees that acceptance, but only the first
+should announce it. A notice is therefore "pending" until it is sent, and "active" while scans keep reporting
+its cause. An active notice does not become pending again.
 
-A notice is news other than drift. One about a hidden finding is identified by its fingerprint, which is the
-finding's key and the hash of its value. Any other is identified by its message.
+A notice about a suppressed finding is identified by its fingerprint, which is the finding's key and the hash
+of its value. Any other notice that a scan reports is identified by its message, so rewording it can repeat
+it.
 """
 
 from __future__ import annotations
@@ -87,7 +89,7 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
 
 
 def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of the accepted or critical values that were hidden before this scan.
+    """Yield the fingerprints of the accepted or critical values that were suppressed before this scan.
 
     These may have no active notice, because a scan may have been unable to compare their path.
     """
@@ -97,7 +99,7 @@ def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
 
 
 def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of accepted values that a deploy has moved to another logical id."""
+    """Yield the fingerprints of accepted values that a stack update has moved to another logical id."""
     keys = {finding.key for finding in after.suppressed}
     gone = [old for old in before.suppressed if old.state is FindingState.ACCEPTED and old.key not in keys]
     for finding in after.suppressed:
@@ -106,7 +108,10 @@ def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> It
 
 
 def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of known values that are now hidden. The end of their finding announces that."""
+    """Yield the fingerprints of open findings' values that are now accepted, ignored or declared.
+
+    They need no notice, because the message about the finding's closure says the same.
+    """
     known_values = {finding.key: finding.revisions.current for finding in before.findings}
     for finding in after.findings:
         value = known_values.get(finding.key)
@@ -117,7 +122,7 @@ def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Ite
 def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
     """Yield the fingerprints of ignored findings that had a notice, perhaps for another value.
 
-    A rule that hides a changing value is announced once. Only a critical finding has a notice for each value.
+    If an ignored value keeps changing, only the first value gets a notice, unless the finding is critical.
     """
     announced = {notice.fingerprint for notice in before.active_notices}
     ignored = {
@@ -130,7 +135,7 @@ def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Ite
 
 
 def iter_suppression_notices(document: ScanReport) -> Iterator[Notice]:
-    """Yield the notices about a scan's hidden and lowered findings, including those already sent."""
+    """Yield notices that a finding is suppressed or has a lowered severity, including those already sent."""
     for finding in document.findings:
         level = finding.severity.highest_level
         if effect := _describe_suppression(finding, level):
@@ -148,16 +153,17 @@ def iter_suppression_notices(document: ScanReport) -> Iterator[Notice]:
 
 
 def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
-    """Say what hides or lowers a finding whose own severity is `level`, or "" if that needs no notice.
+    """Say what suppresses a finding or lowers its severity from `level`, or "" if that needs no notice.
 
     - An acceptance always needs a notice.
-    - A value that a deploy set, such as another stack's declaration, needs one for a critical finding.
-    - An ignore rule or a severity override needs one for a high or critical finding. Exempt are rules for a
-      tool's routine changes (`managed_by`), for one role (`author`), and for a named value below critical.
+    - A value that a stack update set, such as another stack's declaration, needs a notice if it is critical.
+    - An ignore rule or a severity override needs a notice for a high or critical finding. Exempt are the
+      routine changes of automation that manages the stack (`managed_by`), ignore rules for one role
+      (`author`), and ignore rules for one specific value below critical.
     """
     suppression = finding.suppression
     if suppression and suppression.kind is SuppressionKind.ACCEPTANCE:
-        return describe_suppression(suppression)  # Unlike a rule, it is not announced when it is written.
+        return describe_suppression(suppression)  # Only ignore rules are announced when written.
 
     threshold = SeverityLevel.HIGH
     if suppression and suppression.is_from_deploy:
@@ -166,7 +172,8 @@ def _describe_suppression(finding: Finding, level: SeverityLevel) -> str:
         return ""
 
     if suppression:
-        # The alert about a rule announces the value that it names, but that alert is not urgent.
+        # The alert about a new ignore rule already announces the value that it names, but that alert is not
+        # urgent.
         is_announced = suppression.pins_value and level is not SeverityLevel.CRITICAL
         if is_announced or suppression.managed_by or suppression.author:
             return ""

@@ -1,4 +1,8 @@
-"""Remembers which resources can outlive their stack, because a deleted stack no longer says so."""
+"""Remembers which resources can outlive their stack, because a deleted stack's template no longer says so.
+
+For example, a bucket has `DeletionPolicy: Retain`, and its stack is deleted. The notice about the deletion
+names the bucket, and the fleet's next run can go on to scan it as an unmanaged resource.
+"""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -12,7 +16,7 @@ from driftwarden.secrets.output.physical_ids import mask_physical_id
 from driftwarden.secrets.text.references import may_contain_secrets
 
 _RETENTION: Final = timedelta(days=7)
-"""How long a history lists a resource that has left, so that the fleet's next run finds it."""
+"""How long a resource stays listed after it left the stack, so that the fleet's next run finds it."""
 _MAX_NAMED: Final = 10
 
 
@@ -53,7 +57,8 @@ def describe_retained(history: FindingHistory) -> str:
 
 
 def _iter_retained(inputs: ScanInputs) -> Iterator[RetainedResource]:
-    # Any resource counts, because a separate policy can give its secret to a retained role.
+    # Secrets anywhere in the stack count, because a separate policy resource can put a secret into a retained
+    # role.
     has_secrets = any(map(may_contain_secrets, inputs.records.values()))
     for record in inputs.records.values():
         if record.physical_id and (record.is_retained or record.logical_id in inputs.undeleted):

@@ -1,4 +1,9 @@
-"""Confirms the reverts that were applied but not yet visible, or announces that they had no effect."""
+"""Follows up on reverts that AWS accepted, but whose result was not visible yet when the revert finished.
+
+For example, a revert restores a policy, but the API still returns the edited policy. If a later scan reads
+the expected value, the finding counts as reverted. If the drift is still there after the revert's deadline, a
+notice says that the revert had no effect.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from driftwarden.wording.display import format_location
 
 
 def check_reverts(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
-    """Settle each unconfirmed revert once, so that a later edit of the same value is not blamed on it.
+    """Decide once whether each unconfirmed revert worked, so that a later edit is not blamed on it.
 
     Args:
         history: The history, already updated with the scan's findings.

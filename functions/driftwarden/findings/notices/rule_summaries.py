@@ -1,6 +1,7 @@
-"""Words a rule of the rule file as a plain sentence, for the page "Not watched" of the UI.
+"""Describes an entry of the rule file in a plain sentence, for the page "Not watched" of the UI.
 
-Alerts use `describe_rule` instead. Its text identifies the rule, so it cannot be reworded.
+For example: "Ignore changes to DelaySeconds of any resource in any stack." Alerts use `describe_rule`
+instead. Its wording is hashed to identify the entry, so it cannot be changed, while these sentences can.
 """
 
 from collections.abc import Callable, Iterator
@@ -14,7 +15,7 @@ from driftwarden.secrets.text.references import MASK
 
 
 class RuleSummary(LenientModel):
-    """What a rule does, and who is responsible for it. All texts are redacted.
+    """What an entry of the rule file does, and who is responsible for it. All texts are redacted.
 
     Attributes:
         added_by: As in `Suppression`.
@@ -29,7 +30,7 @@ class RuleSummary(LenientModel):
 
 
 def summarize_rule(rule: FileRule, redact: Callable[[str], str]) -> RuleSummary:
-    """Return a rule's summary. Its values are masked, because one can be another stack's secret."""
+    """Return the summary of a rule file entry. Its values are masked: each can be another stack's secret."""
     return RuleSummary(
         sentence=redact(_format_sentence(rule)),
         reason=redact(rule.reason),

@@ -1,4 +1,9 @@
-"""Remembers the rules of a rule file, so that each added or removed rule is announced once.
+"""Remembers the entries of a rule file, so that each added or removed entry is announced once.
+
+Whoever can edit the file can suppress alerts, so changes must not go unnoticed. For example, Alice adds an
+ignore rule that applies to 200 stacks. The first scan that reads it announces it, and the other 199 find it
+already known. In this module, a "rule" is any entry: an ignore rule, a severity override or a trusted
+account.
 
 All scans that read the file share one `RuleFileFacts`, which names a rule by its id (`identify_rule`). Each
 stack's history also lists the rules for that stack, by hash (`hash_rule`). An id starts with the hash.
@@ -32,7 +37,7 @@ _HASH_LENGTH: Final = 32
 
 
 class RuleFileFacts(Facts):
-    """The last known rules of one rule file, and the changes that subscribers have not received.
+    """The last known entries ("rules") of one rule file, and the changes that are not yet announced.
 
     Attributes:
         uri: The file's S3 URI.
@@ -43,8 +48,9 @@ class RuleFileFacts(Facts):
         override_levels: The result of `index_override_levels` for `rules`.
         inherited: Ids of the rules that the file had when a scan first read it, and that no scan announced.
         seen: The `hash_rule` of each rule that a scan has seen in the file.
-        paged_accounts: The entries of `trusted_accounts` whose first use has a notice.
-        exclusions: The exclusions that a fleet has announced and not seen expire, with redacted reasons.
+        paged_accounts: The entries of `trusted_accounts` whose first use has already caused an urgent notice.
+        exclusions: The exclusions of stacks that a fleet has announced and not seen expire, with redacted
+            reasons.
         invalid_etag: The ETag of the file while it is invalid.
     """
 
@@ -65,10 +71,11 @@ class RuleFileFacts(Facts):
     def find_changes(
         self, rules: Mapping[str, FileRule], history: FindingHistory | None
     ) -> tuple[list[str], dict[str, str]]:
-        """Return the ids of the new `rules`, and the descriptions of the removed ones by id or hash.
+        """Compare the file's current entries (`rules`, by id) with the stored entries.
 
-        The `history` of the scanned stack reveals what changed before the rules were first stored. The
-        last matching severity override applies, so all of them are new if their order has changed.
+        Return the ids of the added entries, and the descriptions of the removed entries by id or hash. The
+        `history` of the scanned stack reveals what changed before this object was first stored. The last
+        matching severity override wins, so all overrides count as added if their order has changed.
         """
         overrides = [key for key in self.rules if isinstance(rules.get(key), SeverityRule)]
         is_reordered = overrides != sorted(overrides, key=lambda key: rules[key].number)
@@ -76,7 +83,8 @@ class RuleFileFacts(Facts):
         added = []
         for key, rule in rules.items():
             has_moved = is_reordered and key in overrides
-            # The stored rules began with this one, but the stack's last scan lacked it, so it is unannounced.
+            # The entry was there when this object was first stored, but not at the stack's last scan, so
+            # nobody has announced it.
             was_missed = history is not None and key in self.inherited and _is_new_to_stack(rule, history)
             if key not in self.rules or has_moved or was_missed:
                 added.append(key)
@@ -91,10 +99,10 @@ class RuleFileFacts(Facts):
         return added, removed
 
     def rate_removal(self, key: str, history: FindingHistory | None) -> SeverityLevel:
-        """Return the severity of removing a rule that `find_changes` names by this id or hash.
+        """Return the severity of the notice about a removed entry, by its id or hash from `find_changes`.
 
-        Without an override, its findings can fall to any level, so its removal has the level that it set.
-        Any other removal is low.
+        Removing a severity override can drop its findings to any level, so the notice has the level that the
+        override set. Any other removal is low.
         """
         levels = self.override_levels
         if key not in self.rules and history:
@@ -102,7 +110,7 @@ class RuleFileFacts(Facts):
         return levels.get(key[:_HASH_LENGTH], SeverityLevel.LOW)
 
     def add_trust_notices(self, notices: Mapping[str, Notice]) -> Self:
-        """Return the facts with the notices, by account, of the trusted accounts that had none."""
+        """Queue the notices about the first use of trusted accounts, at most once for each account."""
         new = {account: notice for account, notice in notices.items() if account not in self.paged_accounts}
         if not new:
             return self
@@ -115,7 +123,7 @@ class RuleFileFacts(Facts):
 
 
 def track_rules(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
-    """Return the history with the rules that can apply to the stack, and those that the scan used."""
+    """Return the history with the rule file entries that can apply to the stack, and those that matched."""
     inputs = scan.inputs
     document = scan.document
     if inputs.rules is None:
@@ -137,7 +145,7 @@ def index_override_levels(rules: Iterable[FileRule]) -> dict[str, SeverityLevel]
 
 
 def describe_rule(rule: FileRule) -> str:
-    """Describe a rule without its `stack` and values. A value can be another stack's secret."""
+    """Describe a rule file entry without its `stack` and values. A value can be another stack's secret."""
     masked = replace(rule, conditions=tuple((path, MASK) for path, _ in rule.conditions))
     # The owner is only a note, and its absence would read as if nobody had added the rule.
     return _format_rule(masked, rule.owner)
@@ -154,7 +162,7 @@ def build_change_notice(change: str, text: str, level: SeverityLevel, author: st
 
 
 def _format_rule(rule: FileRule, owner: str) -> str:
-    """Stored histories have hashes of this text, so it must not change."""
+    """Describe a rule file entry. Histories store hashes of this text, so a change would repeat alerts."""
     if isinstance(rule, TrustedAccount):
         return f"trust account {rule.account}"
 
@@ -176,13 +184,13 @@ def _format_rule(rule: FileRule, owner: str) -> str:
 
 
 def hash_rule(rule: FileRule) -> str:
-    """Return the key of a rule in a stack's finding history. It does not depend on the rule's `stack`."""
+    """Return the key of a rule file entry in a stack's history. It ignores the entry's `stack` pattern."""
     text = _format_rule(rule, rule.owner or "not set")
     return hashlib.sha256(text.encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def identify_rule(rule: FileRule) -> str:
-    """Return the id of a rule in its file: its `hash_rule`, followed by a hash of its `stack`."""
+    """Return the id of an entry in its rule file: its `hash_rule`, followed by a hash of its `stack`."""
     return hash_rule(rule) + hashlib.sha256(rule.stack.encode()).hexdigest()[:_HASH_LENGTH]
 
 

@@ -1,4 +1,9 @@
-"""Builds the notice that an entry of `trusted_accounts` has kept a critical edit from the pager."""
+"""Builds the urgent notice for the first time that a trusted account lowers a critical finding.
+
+Access for an account in the rule file's `trusted_accounts` is not rated critical, and so does not go to the
+pager. An intruder could abuse that. For example, Eve adds her own account to the list, and then gives it
+access to a bucket. That first use of the entry is still sent as critical. Later uses are not.
+"""
 
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -13,7 +18,10 @@ from driftwarden.wording.display import format_location
 
 
 def build_trust_notices(history: FindingHistory, document: ScanReport) -> dict[str, Notice]:
-    """Return a notice for each entry that lowers a new edit, by account. `history` precedes the scan."""
+    """Return a notice for each trusted account that lowers the severity of a new edit, by account.
+
+    `history` is from before the scan. `RuleFileFacts.add_trust_notices` drops all but an account's first.
+    """
     history = move_findings(history, document)
     known = {finding.key: finding for finding in (*history.suppressed, *history.open_findings)}
     notices: dict[str, Notice] = {}
@@ -28,7 +36,7 @@ def build_trust_notices(history: FindingHistory, document: ScanReport) -> dict[s
 
 
 def _is_known(account: str, finding: Finding, previous: TrackedFinding | None) -> bool:
-    """Return whether an earlier scan saw the account in this finding, as before a vendor's upgrade."""
+    """Return whether this finding already gave the account access in an earlier scan, so it is not new."""
     if previous is None:
         return False
     if previous.live_hash == identify_value(finding) or account in previous.assessment.lowered_by:

@@ -1,4 +1,11 @@
-"""A lease that prevents concurrent scans of a stack, based on S3 conditional writes."""
+"""A lock with an expiry (a lease) that prevents concurrent scans of a stack. It uses S3 conditional writes.
+
+For example, a scheduled scan and a manual scan of Shop start together, and could both alert about the same
+edit. Only the scan that creates the lease object runs. If its Lambda function crashes, the lease expires.
+
+The object has a second use: if a scan cannot save the finding history, it leaves its `UnsavedUpdates` there
+for the next scan.
+"""
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -152,7 +159,10 @@ def release_lease(
 
 
 def _delete_if_allowed(bucket: ReportBucket, key: str, etag: str) -> bool:
-    """Return False if s3:DeleteObject is denied, which would otherwise delay the scan after each scan."""
+    """Delete the lease object, or return False if s3:DeleteObject is denied.
+
+    The caller then overwrites it with an expired lease, so that the next scan need not wait.
+    """
     try:
         delete_if_unchanged(bucket, key, etag)
     except PublishError as error:

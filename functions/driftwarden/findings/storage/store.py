@@ -1,4 +1,10 @@
-"""Stores finding histories and other facts in the reports bucket, with conditional writes."""
+"""Loads and saves finding histories and other alert state (`Facts`) in S3, with optimistic locking.
+
+Several functions can change the same object. For example, a scan saves a new finding while a revert closes
+another. Each write requires the ETag that was read, so the second write conflicts. Its change is then applied
+again to the reloaded object, and neither change is lost. A corrupt object is copied aside before it is
+replaced.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +25,7 @@ from driftwarden.storage.s3 import ReportBucket
 _MAX_ATTEMPTS: Final = 50
 """A conflict means that another writer has succeeded, and many listed scanners can share one object."""
 _MAX_UNREAD_ATTEMPTS: Final = 5
-"""An object that conflicts but cannot be found is probably denied."""
+"""If writes conflict but reads find no object, s3:GetObject is probably denied, so give up sooner."""
 
 F = TypeVar("F", bound=Facts)
 
@@ -50,7 +56,10 @@ class StoredFacts(Generic[F]):
         return self._parse(*self.bucket.get(self.key) or (None, None))
 
     def load_or_create(self) -> StoredFacts[F]:
-        """Like `load`, but create a missing object, which shows whether its read was only denied.
+        """Like `load`, but create a missing object, to tell a missing object from a denied read.
+
+        Without s3:ListBucket, S3 answers both with AccessDenied. The write conflicts only if the object
+        exists.
 
         Raises:
             PublishError: An S3 request failed, or the object exists and may not be read.
@@ -85,7 +94,10 @@ class StoredFacts(Generic[F]):
         return replace(loaded, content=facts)
 
     def update(self, change: Callable[[F], F]) -> StoredFacts[F]:
-        """Save changed facts. A corrupt or outdated object is copied first, and becomes a notice.
+        """Apply a change and save the result.
+
+        A corrupt or outdated object is first copied aside, and a notice reports that (see
+        `announce_upgrade`).
 
         Args:
             change: Returns the new facts. After a write conflict, it is called again on the reloaded ones.
@@ -119,7 +131,10 @@ class StoredFacts(Generic[F]):
         )
 
     def store_facts(self, change: Callable[[F], F]) -> tuple[StoredFacts[F], PublishError | None]:
-        """Load and update the facts. If S3 fails, return them unsaved with the error, to be sent directly."""
+        """Load, change and save the facts, without raising if S3 fails.
+
+        The changed facts are then returned unsaved, with the error, so that their alerts can still be sent.
+        """
         stored = self
         try:
             stored = self.load()
@@ -129,12 +144,12 @@ class StoredFacts(Generic[F]):
 
 
 def locate_facts(bucket: ReportBucket, key: str, empty: F, corrupt_prefix: str) -> StoredFacts[F]:
-    """Return empty facts at a key, without a request."""
+    """Return a handle for the object at `key`, with empty content. It makes no S3 request."""
     return StoredFacts(bucket, key, empty, corrupt_prefix, empty)
 
 
 def locate_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
-    """Return a stack's empty finding history, without a request."""
+    """Return a handle for a stack's finding history, with empty content. It makes no S3 request."""
     empty = FindingHistory(
         stack=stack.name, region=stack.region, source=stack.source, account=stack.account, findings=[]
     )
@@ -144,7 +159,7 @@ def locate_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingH
 def locate_account_facts(
     bucket: ReportBucket, stack: StackId, role_arn: str | None
 ) -> StoredFacts[AccountFacts]:
-    """Return the empty facts that a listed stack shares with others, without a request."""
+    """Return a handle for the `AccountFacts` of a listed stack, with empty content and no S3 request."""
     key = build_account_key(stack, role_arn)
     return locate_facts(bucket, key, AccountFacts(), build_corrupt_prefix(stack))
 
@@ -159,7 +174,7 @@ def load_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHis
 
 
 def load_valid_history(bucket: ReportBucket, stack: StackId) -> FindingHistory:
-    """Load a history for a revert plan, to which an unusable one must not look empty.
+    """Load a history for a revert plan. An unusable history raises, instead of seeming to have no findings.
 
     Raises:
         PublishError: s3:GetObject failed, or the object cannot be used.
@@ -171,7 +186,7 @@ def load_valid_history(bucket: ReportBucket, stack: StackId) -> FindingHistory:
 
 
 def load_supported_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
-    """Load a history to show it to a person, to whom an outdated one must not look empty.
+    """Load a history to show it to a person. An outdated history raises, instead of seeming empty.
 
     Raises:
         PublishError: s3:GetObject failed, or the history is too old for this release.

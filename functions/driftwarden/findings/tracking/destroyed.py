@@ -1,4 +1,10 @@
-"""Recognizes that a stack was destroyed, and closes its findings for the sinks and the event log."""
+"""Recognizes that a stack was deleted, and closes its findings for the sinks and the event log.
+
+A missing stack can also be a mistake in the configuration, so it counts as deleted only if an earlier scan
+read it in the same place. For example, cdkd's state file for Shop was in S3 yesterday and is gone today.
+Security Hub then stops showing Shop's findings as open, but the stored history keeps them open, in case the
+file returns.
+"""
 
 from dataclasses import replace
 
@@ -9,9 +15,9 @@ from driftwarden.reports.document import ScanReport
 
 
 def close_if_destroyed(history: FindingHistory) -> FindingHistory:
-    """Return the history as sinks see it: a stack without state has no open findings.
+    """Return the history as sinks and the event log see it: a deleted stack has no open findings.
 
-    The stored findings stay open, because the state may have been deleted by mistake or to hide drift.
+    The stored findings stay open, because the state may have been deleted by mistake or to conceal drift.
     """
     destroyed_at = history.destroyed_at
     if destroyed_at is None:
@@ -28,9 +34,10 @@ def close_if_destroyed(history: FindingHistory) -> FindingHistory:
 
 
 def detect_destroyed(document: ScanReport, history: FindingHistory) -> ScanReport:
-    """Set `destroyed` if the stack is missing where an earlier scan read it.
+    """Return the report with `destroyed` set, if the stack is missing where an earlier scan read it.
 
-    A wrong name, bucket or prefix does not count. Account, region and name locate a CloudFormation stack.
+    A cdkd stack must be missing at the same S3 URI, so that a wrong name, bucket or prefix does not count. A
+    CloudFormation stack has only one place: its account, region and name.
     """
     if not (document.error and document.is_state_missing and history.state_uri):
         return document

@@ -1,9 +1,11 @@
-"""Decides whether and how a finding ended.
+"""Decides whether a finding closes, and for which reason.
 
-A finding that a scan does not report has not always ended: its resource may have been unreadable. So
-`find_end` needs a proof to close a finding. In later scans, `is_still_closed` only needs it to stay absent.
+A scan that does not report a finding has not shown that it is fixed. For example, port 22 was open, and now
+the security group cannot be read. `find_end` therefore closes a finding only with a proof, such as having
+read the expected value again. The proofs are in `ScanInputs.proved_ends`. In later scans, `is_still_closed`
+only needs the drift to stay absent.
 
-The proofs are in `ScanInputs.proved_ends`. For example, the scan read the expected value again.
+A closed finding's value can still be live, for example if it was accepted or its resource left the stack.
 """
 
 from __future__ import annotations
@@ -20,24 +22,24 @@ from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, ha
 
 _MAY_EXIST: Final = "The edited resource may still exist with this value, and is no longer scanned"
 _MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
-"""The plain end: the live value is the expected value again."""
+"""The ordinary closure: the live value is the expected value again."""
 _SUPPRESSIONS: Final = {
     FindingState.ACCEPTED: SuppressionKind.ACCEPTANCE,
     FindingState.IGNORED: SuppressionKind.RULE,
 }
-"""In order of precedence: a finding that is both accepted and ignored ends as accepted."""
+"""In order of precedence: a finding that is both accepted and ignored closes as accepted."""
 
 
 def find_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
-    """Return how an open or ignored finding ended, or None if the scan does not prove an end.
+    """Return why an open or ignored finding closes, or None if the scan does not prove that it does.
 
     Call it for a finding that the scan does not report as open. The first case that applies decides:
 
-    1. An acceptance or a rule hides the live value. That needs no further proof.
+    1. An acceptance or an ignore rule suppresses the live value. That needs no further proof.
     2. The resource was not compared, so nothing is proved.
-    3. It stands for a failed or incomplete scan, or the tool that manages the stack is known to make this
-       change. It is resolved.
-    4. The stack was destroyed, or the scan has a proof in `ScanInputs.proved_ends`.
+    3. The finding stands for a failed or incomplete scan, or the automation that manages the stack is known
+       to make this change. It is resolved.
+    4. The stack was deleted, or the scan has a proof in `ScanInputs.proved_ends`.
     """
     if hidden := _find_hidden_end(scan, finding):
         return hidden
@@ -49,7 +51,7 @@ def find_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
 
 
 def _find_hidden_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
-    """Return the end of a finding at whose path an acceptance or a rule now hides the value."""
+    """Return the closure of a finding whose live value an acceptance or ignore rule now suppresses."""
     if finding.is_open:
         role = _find_ignored_overwriter(scan, finding)
         if role and not _replaces_own_value(finding, role):
@@ -71,7 +73,8 @@ def _find_proved_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd |
     if end is None or end == _MATCHES_AGAIN:
         return end
 
-    # A running deploy saves incomplete states and may still roll back, so all other ends wait for it.
+    # A running stack update saves incomplete states and may still roll back, so all other closures wait for
+    # it.
     if scan.document.during_deploy or _may_other_stack_be_changing(scan, finding):
         return None
     has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
@@ -81,10 +84,10 @@ def _find_proved_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd |
 
 
 def _warn_if_retained(scan: IndexedScan, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
-    """Return the end of a finding whose resource left the stack, with a warning unless it was deleted.
+    """Return the closure of a finding whose resource left the stack, with a warning if it may still exist.
 
-    A deploy can retain the resource that it removes or replaces, or fail to delete it. Another stack can
-    take it over, as in a stack refactor. The finding does not follow it there.
+    A stack update can retain the resource that it removes or replaces, or fail to delete it. Another stack
+    can also take it over, as in a stack refactor. The finding is not moved to that stack.
     """
     if scan.is_resource_deleted(finding):
         return FindingEnd(end.state)
@@ -110,7 +113,7 @@ def _find_new_stack(scan: IndexedScan, finding: TrackedFinding) -> str:
 
 
 def _may_other_stack_be_changing(scan: IndexedScan, finding: TrackedFinding) -> bool:
-    """Return whether a deploy of another stack may be changing the finding's property.
+    """Return whether a running update of another stack may be changing the finding's property.
 
     For example, that stack attaches a policy to this stack's role.
     """
@@ -125,9 +128,10 @@ def _may_other_stack_be_changing(scan: IndexedScan, finding: TrackedFinding) -> 
 
 
 def is_still_closed(scan: IndexedScan, finding: TrackedFinding) -> bool:
-    """Return whether this scan confirms that a closed finding is absent, or is still ignored.
+    """Return whether this scan confirms that a closed finding's drift is absent, or is still ignored.
 
-    Absence confirms nothing if a rule hides the value, or if the snapshot that showed it was lost.
+    An unreported finding is not confirmed absent if an ignore rule suppresses the value, or if the snapshot
+    that revealed the drift was lost.
     """
     lacks_snapshot = finding.evidence.from_snapshot and scan.document.snapshot_reset
     is_ignored = SuppressionKind.RULE in _find_suppressions(scan, finding)
@@ -140,7 +144,7 @@ def is_still_closed(scan: IndexedScan, finding: TrackedFinding) -> bool:
 
 
 def get_suppression(scan: IndexedScan, finding: TrackedFinding, state: FindingState) -> Suppression | None:
-    """Return the redacted rule or acceptance that closed a finding with this state, if any."""
+    """Return the redacted acceptance or ignore rule for a finding that closes in `state`, if any."""
     kind = _SUPPRESSIONS.get(state)
     if not kind:
         return None
@@ -148,7 +152,7 @@ def get_suppression(scan: IndexedScan, finding: TrackedFinding, state: FindingSt
 
 
 def find_managing_tool_change(scan: IndexedScan, finding: TrackedFinding) -> Finding | None:
-    """Return what the scan reports at a finding's path as routine for the tool that manages the stack."""
+    """Return the change at a finding's path that is routine for the automation that manages the stack."""
     for other in scan.find_reported(finding):
         if other.suppression and other.suppression.managed_by:
             return other
@@ -161,7 +165,7 @@ def _find_suppressions(scan: IndexedScan, finding: TrackedFinding) -> dict[Suppr
 
 
 def _find_ignored_overwriter(scan: IndexedScan, finding: TrackedFinding) -> str:
-    """Return the role whose ignored value has replaced the finding's value, or ""."""
+    """Return the role that overwrote the finding's value with one that its `by` rule ignores, or ""."""
     for other in scan.find_reported(finding):
         if not (other.suppression and other.suppression.author):
             continue
@@ -171,7 +175,10 @@ def _find_ignored_overwriter(scan: IndexedScan, finding: TrackedFinding) -> str:
 
 
 def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
-    """Return whether the role also wrote the last value before its rule existed."""
+    """Return whether the role also wrote the last value from before its ignore rule existed.
+
+    The finding then closes as ignored, and not as overwritten, because nobody else's edit was lost.
+    """
     for revision in reversed(finding.revisions.recent):
         if not revision.trusted_roles:
             return bool(revision.live_hash) and revision.author is not None and revision.author.role == role
@@ -181,11 +188,11 @@ def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
 
 
 def _is_unconfirmed_replacement(finding: TrackedFinding) -> bool:
-    """Return whether a value replaced another, and is open only because a rule awaits its author.
+    """Return whether the value replaced another, and is open only until CloudTrail confirms its role.
 
-    For example, a person sets a value, and a role that a rule trusts overwrites it. If event history lags,
-    a scan records the role's value as a revision. The scan that confirms the role then sees an unchanged
-    hash, but must still end the person's finding as overwritten.
+    For example, Alice sets a value, and a role with an ignore rule overwrites it. If CloudTrail lags, a scan
+    records the role's value as a revision. The scan that confirms the role then sees an unchanged hash, but
+    must still close Alice's finding as overwritten.
     """
     revisions = finding.revisions
     last = revisions.find(revisions.number)

@@ -1,9 +1,12 @@
-"""Decides whether an incomplete scan is news.
+"""Decides whether an incomplete scan needs another alert.
 
-One finding stands for all gaps of a stack that the user can clear. A finding alerts again when its hash
-changes, so this one gets a new hash only if a gap is added. For example, a denied read of a bucket's policy
-is news even if the read of its analytics was denied before. So is a gap that a fault of many stacks no longer
-explains, because an intruder may have locked the scanner out meanwhile.
+A "gap" is a value or resource that a scan could not compare. One finding stands for all gaps of a stack that
+the user can fix, such as denied reads. A finding alerts again when its hash changes, so this finding gets a
+new hash only if a gap is added. For example, a denied read of a bucket's policy alerts even if the read of
+its analytics was denied before. Fixing one of the two does not alert.
+
+A stack's "own" gap is one that no fault of many stacks explains. A gap that remains after such a fault has
+cleared alerts too, because an intruder may have locked the scanner out in the meantime.
 """
 
 from collections.abc import Sequence
@@ -24,7 +27,7 @@ _MAX_EXAMPLE_LENGTH: Final = 500
 
 
 def hash_gap(resource: ResourceResult, gap: Gap) -> str:
-    """Identify a gap within its stack."""
+    """Return a hash that identifies an uncompared path or resource within its stack."""
     return hash_shown_value([resource.logical_id, *gap.path])[:_HASH_LENGTH]
 
 
@@ -88,10 +91,11 @@ def follow_gaps(
     if not has_new_gap:
         return replace(found, live_hash=confirmed.live_hash)
     if document.during_deploy:
-        # The new gaps may end with the deploy, so the next scan compares with the earlier ones.
+        # The new gaps may disappear when the stack update finishes, so the next scan compares with the
+        # earlier gaps.
         value = replace(found.value, gaps=previous.value.gaps, shared_gaps=previous.value.shared_gaps)
         return replace(found, live_hash=hash_shown_value(found.value.gaps), value=value)
-    # The earlier hash is included, so that a gap which was cleared is news when it returns.
+    # The earlier hash is included, so that a gap which was fixed alerts again when it returns.
     return replace(found, live_hash=hash_shown_value([confirmed.live_hash, found.value.gaps]))
 
 
@@ -110,7 +114,7 @@ def _find_own_gap_revision(previous: TrackedFinding | None, *, has_new_own_gap: 
 
 
 def _keep_earlier_gaps(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """A partial scan cannot show that the gaps of other resources have closed."""
+    """Add the earlier gaps to a partial scan's, because it cannot show that other resources are readable."""
     gaps = {*previous.value.gaps, *found.value.gaps}
     value = replace(
         found.value,

@@ -1,7 +1,9 @@
-"""Compares a policy's value with the one before it, by hashes of their statements.
+"""Recognizes an edit of a policy that only takes back some of the access that an earlier edit gave.
 
-A grant is an Allow statement for one principal that only the live policy has. For example, a policy admits
-two other accounts, and on-call removes one. The finding is still critical, but nobody has gained access.
+For example, an edited policy admits two other accounts, and on-call removes one. The finding has changed and
+is still critical, but nobody has gained access, so it should not look like a new exposure. The history has no
+whole policies, so it compares hashes of grants. A grant is an Allow statement for one principal that only the
+live policy has.
 """
 
 from __future__ import annotations
@@ -39,7 +41,7 @@ def hash_grants(finding: Finding) -> Grants | None:
 
 
 def compare_grants(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Return a finding that was already open, with how its value differs from the one before it."""
+    """Return `found`, marked as narrowed if it differs from `previous` at most by having fewer grants."""
     before = previous.value.grants
     grants = found.value.grants
     if before is None or grants is None:

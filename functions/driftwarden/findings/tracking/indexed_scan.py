@@ -1,6 +1,8 @@
-"""Answers what one scan compared, and what it reported at the path of a tracked finding.
+"""Answers what one scan compared, and what it reported at the path of a stored finding.
 
-A scan that reports nothing for a value may not have compared it. The report lists such a value as a gap.
+"No drift reported" can mean "in sync" or "not compared", and only the first may close a finding. For example,
+a scan reads a bucket, but GetBucketPolicy is denied. `was_compared` is then true for the bucket, but
+`was_path_compared` is false for its policy. The report calls such an uncompared value a gap.
 """
 
 from __future__ import annotations
@@ -38,15 +40,15 @@ class ScanInputs:
 
     Attributes:
         records: The stack's resources by logical id.
-        undeleted: Those that a failed operation could not delete.
-        acceptances: Its acceptances by logical id.
-        rules: The rules of the rule file; None if they could not be read or recorded.
-        used_rules: Those that matched.
+        undeleted: The logical ids of the resources that a failed stack operation could not delete.
+        acceptances: The stack's acceptances by logical id.
+        rules: The entries of the rule file; None if they could not be read or recorded.
+        used_rules: The entries that matched in this scan.
         lacks_rules: Whether the rule file is invalid and has no valid version.
         next_scan_within: The longest time until the next scan.
         stack_revision: Identifies the stack's deployed state.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
-        proved_ends: How findings of the history ended, by key.
+        proved_ends: Why findings of the history close, by key, where the scan has a proof.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
@@ -88,7 +90,7 @@ class IndexedScan:
         return _was_resource_compared(resource, self.inputs.records.get(logical_id))
 
     def was_path_compared(self, logical_id: str, path: PropertyPath) -> bool:
-        """Return whether the resource was compared, and nothing hid the value at a path of it."""
+        """Return whether the scan compared the resource, including its value at this path."""
         if not self.was_compared(logical_id):
             return False
         resource = self._resources.get(logical_id)
@@ -104,7 +106,7 @@ class IndexedScan:
         return True
 
     def is_absent(self, finding: TrackedFinding) -> bool:
-        """Return whether the scan reports no drift at a finding's path, and no fixable gap could hide it."""
+        """Return whether the scan reports no drift at a finding's path, and no failed read conceals any."""
         if any(not other.suppression for other in self.find_reported(finding)):
             return False
         resource = self._resources.get(finding.logical_id)

@@ -1,9 +1,10 @@
-"""Carries a finding over when it gets another logical id or path, or when its value becomes masked.
+"""Keeps a finding's age and alert state when its key or hash changes without an edit.
 
-A finding's key is derived from its logical id and path, and its hash from its redacted value. Both can
-change while nothing changes in AWS, for example when a deploy turns a value into a secret. A pending
-subscription also gets another path when it is confirmed. The scan recognizes such a finding, and names the
-stored one in `evidence.previous_key`.
+A finding's key is derived from its logical id and path, and its hash from its redacted value. Both can change
+while the drift stays the same. For example, a stack update marks a value as secret, so the value is masked
+from then on. A pending subscription also gets another path when it is confirmed. Without this module, each
+would alert as a new edit. The scan recognizes such a finding, and names the stored finding in
+`evidence.previous_key`.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
 
 
 def list_previously_suppressed(history: FindingHistory, document: ScanReport) -> list[TrackedFinding]:
-    """Return the history's suppressed findings for the log. One that the report continues is closed."""
+    """Return the history's suppressed findings for the event log. A moved one is closed under its old key."""
     reported = _index_by_previous_key(history, document)
     findings = []
     for old in history.suppressed:
@@ -70,7 +71,7 @@ def list_previously_suppressed(history: FindingHistory, document: ScanReport) ->
 
 
 def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport) -> TrackedFinding:
-    """Close a finding whose revisions went to another key, so that this end causes no alert."""
+    """Close a finding under its old key. Its revisions went to the new key, so this causes no alert."""
     return replace(
         finding,
         state=FindingState.REMOVED,

@@ -1,4 +1,8 @@
-"""Drops the findings that ended long ago, so that a history stays small. The event log still has them."""
+"""Drops the findings that closed long ago, so that a history stays small. The event log still has them.
+
+For example, a finding that was resolved on March 1 is dropped on March 31. It stays longer if its value may
+still be live, or if a subscriber or sink has not yet been told that it closed.
+"""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -8,11 +12,11 @@ from driftwarden.findings.model.history import FindingHistory
 
 _FINDING_RETENTION: Final = timedelta(days=30)
 _END_TIME_RETENTION: Final = timedelta(days=90)
-"""A revert request can wait for 89 days, and expires if its findings have ended (see `gate/expiry.py`)."""
+"""A revert request can wait for 89 days, and expires if its findings have closed (see `gate/expiry.py`)."""
 
 
 def drop_old_findings(history: FindingHistory, now: datetime) -> FindingHistory:
-    """Return the history without the old findings that nothing needs. Only their `dropped_ends` remain."""
+    """Return the history without old closed findings. `dropped_ends` keeps only when each had closed."""
     live_keys = {finding.key for finding in (*history.list_live_findings(), *history.suppressed)}
     kept = []
     dropped = []
@@ -32,7 +36,7 @@ def drop_old_findings(history: FindingHistory, now: datetime) -> FindingHistory:
 
 
 def _awaits_delivery(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether any route or sink lacks the finding's end."""
+    """Return whether a finding is open, or an SNS topic, chat or a sink has yet to be told that it closed."""
     sent = history.sent
     name = finding.revisions.id
     if name in sent.urgent and sent.urgent[name].is_open:

@@ -1,4 +1,9 @@
-"""Updates a history's list of the findings that an acceptance or an ignore rule hides."""
+"""Keeps a history's list of the findings that an acceptance or an ignore rule suppresses.
+
+They do not count as drift, but must be remembered. For example, Alice accepts a timeout of 60 until Friday.
+When the finding reopens on Saturday, the list shows that this is the old edit, and not a new edit. The list
+also reveals when someone undoes a value that a trusted role had set.
+"""
 
 from dataclasses import replace
 
@@ -20,14 +25,14 @@ from driftwarden.findings.tracking.transitions import (
 
 
 def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFinding]:
-    """List the accepted and ignored findings, most severe first. One that was not checked stays listed."""
+    """List the accepted and ignored findings, most severe first. Those that were not compared stay listed."""
     document = scan.document
     suppressed_before = {finding.key: finding for finding in before.suppressed}
     open_or_suppressed = {finding.key: finding for finding in before.open_findings} | suppressed_before
 
     findings = {}
     for key, finding in suppressed_before.items():
-        # Only a scan after the deploy can tell whether the deploy undid a role's value.
+        # Only a scan after the stack update can tell whether that update undid a role's value.
         awaits_deploy = document.during_deploy and _get_role(finding)
         was_compared = scan.was_path_compared(finding.logical_id, parse_path(finding.path))
         if awaits_deploy or not (was_compared or _is_undone(finding, scan)):
@@ -49,7 +54,7 @@ def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding
         elif old and stays_ignored(old, convert_finding(reported, document, old), scan):
-            # The rules could not be loaded, so the last valid ones still decide.
+            # The rule file could not be loaded, so its last valid version still decides.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)
 
@@ -57,7 +62,11 @@ def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
 def track_dormant_acceptances(
     before: FindingHistory, after: FindingHistory, scan: IndexedScan
 ) -> FindingHistory:
-    """Return `after` with its `dormant_acceptances`. They end like any other acceptance."""
+    """Return `after` with the acceptances that do not apply now, because the value was edited again.
+
+    For example, 60 was accepted and the value is now 90. The acceptance applies again if 60 returns, so it
+    stays listed for as long as the stack stores it and the template does not redeclare the property.
+    """
     earlier = before.dormant_acceptances | {
         finding.key: finding.suppression
         for finding in before.suppressed
@@ -78,9 +87,11 @@ def track_dormant_acceptances(
 def add_hidden_undos(
     findings: list[TrackedFinding], before: FindingHistory, scan: IndexedScan
 ) -> list[TrackedFinding]:
-    """Return a scan's findings with an end for each value that a `by` rule hid, and that someone undid.
+    """Add a closed finding for each value of a trusted role that someone reset to the expected value.
 
-    For example, an intruder replaces a pipeline's code with the template's old code.
+    An ignore rule with `by` suppressed the role's value, so no finding was open, and the reset would go
+    unnoticed. For example, an intruder replaces the code that a pipeline deployed with the template's old
+    code.
     """
     document = scan.document
     by_key = {finding.key: finding for finding in findings}
@@ -98,14 +109,14 @@ def add_hidden_undos(
 
 
 def _get_role(finding: TrackedFinding) -> str:
-    """Return the role whose `by` rule hides a finding, or ""."""
+    """Return the role whose ignore rule with `by` suppresses a finding, or ""."""
     if finding.suppression is None:
         return ""
     return finding.suppression.author
 
 
 def _is_undone(hidden: TrackedFinding, scan: IndexedScan) -> bool:
-    """Return whether the scan proves that a role's hidden value is gone, and no deploy explains that."""
+    """Return whether a role's suppressed value is provably gone, and no stack update explains that."""
     if not _get_role(hidden) or scan.document.during_deploy or any(scan.find_reported(hidden)):
         return False
     return scan.inputs.proved_ends.get(hidden.key) == FindingEnd(FindingState.RESOLVED)

@@ -1,7 +1,10 @@
-"""Works out the next state of each finding from one scan.
+"""Works out the next state of each finding, by comparing a scan with the finding history.
 
-A finding that the scan reports is new, changed or persisting. The hash of its live value tells the last
-two apart. `closing.py` handles the others. Each new value and each end then gets a revision, which alerts.
+A finding that the scan reports is new, changed or persisting. For example, a timeout of 60 instead of 30 is
+new in the first scan, persisting while it stays 60, and changed when it becomes 90. The hash of the live
+value tells the last two apart. `closing.py` handles the findings that the scan does not report. Each new
+value and each closure then gets a revision number (`revisions.py`), from which `notifications` decides what
+to send.
 """
 
 from collections.abc import Iterator, Mapping
@@ -56,7 +59,8 @@ def _update_reported(
             finding = change_timeline(finding, is_initial=True)
         reported[finding.key] = finding
 
-    # A value that was suppressed before is no new edit: its acceptance or rule has ended, or is unreadable.
+    # A value that was suppressed before is no new edit: its acceptance or ignore rule no longer applies, or
+    # is unreadable.
     for old in before.suppressed:
         new = reported.get(old.key)
         if new is None or new.state is not FindingState.NEW or new.live_hash != old.live_hash:
@@ -82,12 +86,12 @@ def _iter_reported(
 
 
 def start_attribution(finding: TrackedFinding, before: FindingHistory) -> TrackedFinding:
-    """Assume that the value is new, so that it was written after its resource was last read."""
+    """Record that the edit was made after the last read of its resource, as is true of a new value."""
     return replace(finding, attribution=Attribution(edited_after=before.get_read_time(finding.logical_id)))
 
 
 def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Continue a stored finding with what the scan has found. One that was closed is new again."""
+    """Merge a reported finding with the stored finding of its key. If that was closed, it is new again."""
     revisions = previous.revisions
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
         revisions = found.revisions
@@ -117,14 +121,14 @@ def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFi
 
 
 def keep_evidence(finding: TrackedFinding, previous: TrackedFinding) -> TrackedFinding:
-    """Keep the earlier evidence if this scan ran during a deploy, because it can see any step of that."""
+    """Keep the earlier evidence if this scan ran during a stack update, and may show an interim state."""
     if finding.evidence.is_provisional:
         return replace(finding, evidence=previous.evidence)
     return finding
 
 
 def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFinding:
-    """Open a finding whose acceptance or rule ended. There was no edit, so it keeps its age and author."""
+    """Open a finding that is no longer suppressed. There was no edit, so it keeps its age and author."""
     first_seen = old.timeline.first_seen
     return replace(
         new,
@@ -134,7 +138,7 @@ def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFindi
 
 
 def _limit_deferral(finding: TrackedFinding, scan: IndexedScan) -> TrackedFinding:
-    """Stop waiting for another stack's deploy if the next scan may come after `MAX_HOLD`."""
+    """Stop waiting for another stack's update if the next scan may come after `MAX_HOLD`."""
     if not finding.assessment.awaits_deployment:
         return finding
     max_wait = MAX_HOLD - scan.inputs.next_scan_within
@@ -144,7 +148,10 @@ def _limit_deferral(finding: TrackedFinding, scan: IndexedScan) -> TrackedFindin
 
 
 def stays_ignored(old: TrackedFinding, new: TrackedFinding, scan: IndexedScan) -> bool:
-    """Return whether the rules are unknown, and the last valid ones ignored this value at this severity."""
+    """Return whether a finding stays ignored although the rule file is invalid and has no valid version.
+
+    It does if it was ignored before, and its value and severity have not changed since.
+    """
     is_same = (old.state, old.live_hash, old.level) == (FindingState.IGNORED, new.live_hash, new.level)
     return scan.inputs.lacks_rules and is_same
 
