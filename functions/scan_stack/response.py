@@ -9,7 +9,7 @@ from driftwarden.core.exit_codes import combine_exit_codes
 from driftwarden.core.stacks import StackRef
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.updates import has_due_topic_updates, list_topic_news
+from driftwarden.notifications.updates import has_due_alert_updates, list_possible_alerts
 from runtime.function import logger, redactor
 from scan_stack.storage import StoredScan
 
@@ -73,7 +73,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
     has_confirmed_drift = any(
         finding.assessment.is_drift and finding.revisions.current for finding in scanned
     )
-    is_due = has_due_topic_updates(history)
+    is_due = has_due_alert_updates(history)
     report_key = None
     if location:
         report_key = location.key
@@ -94,7 +94,7 @@ def build_response(stored: StoredScan, alerts: DeliveryOutcome[FindingHistory]) 
         "problems": errors,
     }
     # A fleet can send the news before the caller looks at the history, which then shows nothing due.
-    if is_due and not alerts.sent and list_topic_news(history, document.finished_at):
+    if is_due and not alerts.sent and list_possible_alerts(history, document.finished_at):
         response["alertDue"] = True
     logger.info("Scan completed", extra={"result": response})
     return response

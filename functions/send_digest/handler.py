@@ -65,7 +65,7 @@ def _send_digests(event: object) -> dict[str, Any]:
     problems = truncate_list(
         [*sender.errors, *sender.missing_subscribers, *collector.unreadable], _MAX_PROBLEMS
     )
-    store.record_end(now, problems)
+    store.record_finish(now, problems)
     if sender.missing_subscribers:
         emit_deployment_metric("AlertsWithoutSubscriber", environment.deployment)
     if sender.errors:

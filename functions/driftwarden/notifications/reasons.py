@@ -28,10 +28,10 @@ _GROUPINGS: Final = {
     "account": "Since {}, the alert about the scanning outage in its account covers this finding.",
 }
 _DIGEST_REASONS: Final[dict[str, str]] = {
-    DigestReason.NO_STACK: "The resource is unmanaged (no stack declares it), and the edit is not critical.",
+    DigestReason.UNMANAGED: "The resource is unmanaged (no stack declares it), and the edit is not critical.",
     DigestReason.SHORT_LIVED_STACK: "The finding closed because its short-lived stack was deleted.",
-    DigestReason.NEW_RULE: "A new ignore rule closed the finding, and that ignore rule has its own alert.",
-    DigestReason.END: "The change only closes the finding.",
+    DigestReason.NEW_IGNORE_RULE: "The alert about the new ignore rule that closed this finding covers it.",
+    DigestReason.CLOSURE: "The change only closes the finding.",
     DigestReason.SERVICE: "CloudTrail attributes the edit only to an AWS service.",
     DigestReason.KNOWN_AUTHOR: "An automated role made the edit, and a similar edit by it has alerted.",
     DigestReason.BELOW_SETTING: "The finding's severity is below the rule file's `digest_below` setting.",

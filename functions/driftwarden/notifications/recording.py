@@ -41,7 +41,7 @@ def record_updates(
 
     finished = _index_finished(sent, unsent_ids)
     notices = [notice for notice in facts.pending_notices if get_notice_id(notice) not in finished]
-    problems = [problem for problem in facts.problems if not _is_end_delivered(problem, finished)]
+    problems = [problem for problem in facts.problems if not _is_recovery_delivered(problem, finished)]
 
     # Forget the alerts about facts that no longer exist.
     ids = {get_notice_id(notice) for notice in notices}
@@ -87,7 +87,7 @@ def _get_order(entry: tuple[Update, str]) -> tuple[int, datetime]:
     return update.sent_alert.revision, update.sent_alert.at
 
 
-def _is_end_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
+def _is_recovery_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
     """Return whether all routes have the end of a problem, and it has not returned since."""
     return bool(problem.ended_at) and finished.get(problem.key) == problem.revision
 

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import PublishError
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.notifications.updates import has_due_topic_updates
+from driftwarden.notifications.updates import has_due_alert_updates
 from tests.support.memory.listed_stacks import LOCK_OUT, NAMES, UNAVAILABLE, ListedStacks, deny, list_kinds
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import Alert
@@ -74,7 +74,7 @@ def test_known_fault_is_neither_due_nor_written_again(fleet: Fleet) -> None:
     history = fleet.account.objects[HISTORY]
     fleet.run(hours=0.1)
     assert fleet.account.objects[HISTORY] == history
-    assert not has_due_topic_updates(FindingHistory.parse(history))
+    assert not has_due_alert_updates(FindingHistory.parse(history))
 
 
 def test_lock_out_during_an_outage_alerts(fleet: Fleet) -> None:

@@ -18,7 +18,7 @@ from driftwarden.notifications.causes import Change, Hold, Route, Update
 from driftwarden.notifications.claims import claim_facts
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.policy import decide
-from driftwarden.notifications.updates import has_due_topic_updates, list_updates
+from driftwarden.notifications.updates import has_due_alert_updates, list_updates
 from tests.support.notifications.builders import (
     EARLIER,
     FLEET_RUN,
@@ -107,7 +107,7 @@ def test_outcome(failing: tuple[str, ...], unsubscribed: tuple[str, ...], expect
     words = [name for name in ("unsent", "unreported_errors", "lacks_subscriber") if getattr(outcome, name)]
     if any(message.route is Route.TOPIC for message in outcome.sent):
         words.insert(0, "sent")
-    if has_due_topic_updates(history.load().content):
+    if has_due_alert_updates(history.load().content):
         words.append("due")
     assert " ".join(words) == expected
 

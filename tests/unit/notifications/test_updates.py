@@ -22,7 +22,7 @@ from driftwarden.findings.model.sent import SentAlert, SentLog
 from driftwarden.notifications.causes import Route, Update
 from driftwarden.notifications.policy import decide
 from driftwarden.notifications.update_builder import describe_transient, get_notice_id
-from driftwarden.notifications.updates import has_due_topic_updates, has_due_updates, list_updates
+from driftwarden.notifications.updates import has_due_alert_updates, has_due_updates, list_updates
 from tests.support.findings.severities import make_severity
 from tests.support.notifications.builders import (
     CRITICAL,
@@ -189,7 +189,7 @@ def test_state_of_a_transient_value(finding: TrackedFinding, state: str) -> None
 def test_unsent_page_is_not_due_for_the_topic() -> None:
     history = make_history(make_finding(CRITICAL), alert=make_sent(CRITICAL))
     assert has_due_updates(history)
-    assert not has_due_topic_updates(history)
+    assert not has_due_alert_updates(history)
 
 
 BY_TOOL: Final = Author(state=AuthorState.CONFIRMED, role="Tool")

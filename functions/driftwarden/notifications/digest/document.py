@@ -88,14 +88,14 @@ class DigestMessage:
         if problem:
             severity = problem.oldest.severity
         subject, headline = self._format_subject(severity, self._list_headlines(leading, problem))
-        has_news = bool(sections.keys() - {"open"} or self.unreadable)
-        change: AlertChange = "changed" if has_news else "persisting"
+        has_changes = bool(sections.keys() - {"open"} or self.unreadable)
+        change: AlertChange = "changed" if has_changes else "persisting"
         return AlertDocument(
             schema_version=5,
             kind="digest",
             severity=severity,
             change=change,
-            repeat=not has_news,
+            repeat=not has_changes,
             exit_status=self._get_exit_status(),
             subject=subject,
             headline=headline,

@@ -146,7 +146,7 @@ class DigestStateStore:
 
         self._update(change)
 
-    def record_end(self, now: datetime, problems: list[str]) -> None:
+    def record_finish(self, now: datetime, problems: list[str]) -> None:
         """Record the invocation's result for `doctor`."""
         self._update(lambda state: state.model_copy(update={"finished_at": now, "problems": problems}))
 

@@ -23,12 +23,12 @@ from driftwarden.notifications.sinks.sns import (
     is_confirmed,
     iter_subscriptions,
 )
-from driftwarden.notifications.updates import list_topic_news
+from driftwarden.notifications.updates import list_possible_alerts
 from driftwarden.reports.document import ScanReport
 from driftwarden.storage.s3 import AWS_ERRORS
 
 UNCONFIRMED: Final = (
-    "The alert waits, because its topic has no confirmed subscriber. "
+    "The alert was not sent and will be retried, because its SNS topic has no confirmed subscriber. "
     "Subscribe to the topic, or open the confirmation link that SNS sent."
 )
 _WITHOUT_MESSAGE: Final = (IN_DIGEST, *Silence)
@@ -51,9 +51,12 @@ def describe_alert(
     if is_sent:
         return _describe_sent_alert(report, history)
     if history is None:
-        return "Whether an alert was sent is unknown, because the finding history could not be read."
+        return (
+            "Whether an alert was sent is unknown, because the stack's record of findings and alerts could "
+            "not be read."
+        )
 
-    news = list_topic_news(history, report.finished_at)
+    news = list_possible_alerts(history, report.finished_at)
     if any(update.is_due for update in news):
         if fleet:
             return _describe_due_alert(deployment, fleet, history.owner)
@@ -68,7 +71,7 @@ def describe_alert(
     if fleet and any(alert.grouping not in _WITHOUT_MESSAGE for alert in recorded):
         return _describe_sent_alert(report, history)
     if news:
-        return f"The alert waits, because {news[0].hold}."
+        return f"The alert has not been sent yet, because {news[0].hold}."
     if was_due or (fleet and recorded):
         return "The change has been processed. `driftwarden explain` says whether it alerted."
     return _describe_no_alert(report, history)
@@ -89,10 +92,10 @@ def _describe_sent_alert(report: ScanReport, history: FindingHistory | None) -> 
     if report.exit_status != CLEAN:
         return "An alert was sent."
     if history and not report.findings:
-        ended = (item for item in history.findings if item.last_ended_at == report.finished_at)
+        ended = (item for item in history.findings if item.last_closed_at == report.finished_at)
         if any(not item.is_scan_health for item in ended):
-            return "On-call was told that the drift has ended."
-    return "On-call was sent an update."
+            return "An alert was sent to say that the drift is gone."
+    return "An alert with an update was sent."
 
 
 def _describe_no_alert(report: ScanReport, history: FindingHistory) -> str:
@@ -102,13 +105,13 @@ def _describe_no_alert(report: ScanReport, history: FindingHistory) -> str:
     alerts = filter(None, (history.sent.alerts.get(item.revisions.id) for item in history.open_findings))
     times = [alert.at for alert in alerts if alert.is_open and alert.grouping not in _WITHOUT_MESSAGE]
     if times:
-        return f"No new alert was sent. The last was sent {format_time(max(times))}."
+        return f"No new alert was sent. The last alert was sent {format_time(max(times))}."
     return "No new alert was sent."
 
 
 def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
     """Say that a fleet will send an alert, or that nobody can receive it yet."""
-    promise = f"Fleet {fleet} announces the change within a few minutes"
+    promise = f"Fleet {fleet} will send an alert about the change within a few minutes"
     clients = deployment.clients
     prefix = get_owner_topic_prefix(deployment.main.name)
     topics = [find_alerts_topic(clients, deployment.get_output(ALERTS_OUTPUT), prefix, owner)]
@@ -118,7 +121,7 @@ def _describe_due_alert(deployment: Deployment, fleet: str, owner: str) -> str:
         subscriptions = [entry for topic in topics for entry in iter_subscriptions(clients, topic)]
     except AWS_ERRORS:
         # The responder policy does not allow this request.
-        return f"{promise}, unless the subscription is unconfirmed."
+        return f"{promise}, unless the SNS subscription is unconfirmed."
     if any(map(is_confirmed, subscriptions)):
         return f"{promise}."
     return UNCONFIRMED
