@@ -215,7 +215,7 @@ def _compare_resources(
             inputs,
             used_rules=usage.list_used(),
             unconfirmed_reverts=reverts,
-            proved_ends=snapshots.ends,
+            proved_closures=snapshots.ends,
         ),
         author_finder=_create_author_finder(event, event_history, snapshots, state),
         rules=rules,

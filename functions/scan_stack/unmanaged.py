@@ -113,7 +113,9 @@ def compare_unmanaged(context: ScanContext, deadline: float) -> Comparison:
     return Comparison(
         document=document.add_notices(watchlist.pending_notices),
         owner=get_owner(context, state),
-        inputs=replace(build_inputs(context, state, rules), used_rules=usage.list_used(), proved_ends=ends),
+        inputs=replace(
+            build_inputs(context, state, rules), used_rules=usage.list_used(), proved_closures=ends
+        ),
         author_finder=authors,
         rules=rules,
         storage_errors={WATCHLIST: save_error or _load_run_error(context)},

@@ -77,7 +77,7 @@ def track_schedule(before: FindingHistory, after: FindingHistory, scan: IndexedS
         update["services"] = dict(inputs.services)
     elif is_service_scan:
         update["services"] = {**(before.services or {}), **inputs.services}
-    elif _has_news(before, after):
+    elif _was_scan_useful(before, after):
         update["quiet_scans"] = before.quiet_scans
     else:
         update["quiet_scans"] = before.quiet_scans + 1
@@ -140,7 +140,7 @@ def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> boo
     return was_partial and finding.revisions.is_end_unchecked and history.is_open_or_unsent(finding)
 
 
-def _has_news(before: FindingHistory, after: FindingHistory) -> bool:
+def _was_scan_useful(before: FindingHistory, after: FindingHistory) -> bool:
     """Return whether an event scan was useful, so that it does not count toward `MAX_QUIET_SCANS`.
 
     It was if an alert was waiting for CloudTrail, or if a finding opened, changed or closed and may alert.

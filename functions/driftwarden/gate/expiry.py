@@ -33,7 +33,7 @@ class EndedFindings:
         Times are ISO 8601 texts, so "" (never ended) sorts first.
         """
         planned: set[tuple[str, str]] = {(name, item.path) for name, item in plan.list_items()}
-        ends = {(f.logical_id, f.path): history.destroyed_at or f.last_ended_at for f in history.findings}
+        ends = {(f.logical_id, f.path): history.destroyed_at or f.last_closed_at for f in history.findings}
         times = {}
         for place in sorted(planned):
             dropped_end = history.dropped_ends.get(compute_finding_key(history.stack_id, *place))

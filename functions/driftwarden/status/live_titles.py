@@ -43,7 +43,7 @@ def _iter_current(
     for position in reversed(positions):
         event = events[position]
         time = format_timestamp(event.occurred_at)
-        if time < found_at or event.is_end:
+        if time < found_at or event.is_closure:
             break
         recent.append(position)
         if time == found_at and event.event in _NEW_VALUE_EVENTS:

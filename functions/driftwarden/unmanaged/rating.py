@@ -20,7 +20,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackRef, StateOrigin
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL
-from driftwarden.findings.model.finding import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingState, ProvedClosure
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -41,10 +41,12 @@ _SAFE_VALUES: Final = {"AWS::RDS::DBInstance": {"PubliclyAccessible": False}}
 """Declared because AWS's default can be unsafe, and an undeclared default is no difference."""
 _DOUBT: Final = "a stack may have this resource, because not every stack could be checked"
 
-_DELETED: Final = FindingEnd(FindingState.REMOVED, "the resource was deleted")
-_OMITTED: Final = FindingEnd(FindingState.REMOVED, "the list is full, so the resource is no longer scanned")
-_NOW_CRITICAL: Final = FindingEnd(FindingState.REPLACED, "the resource now has a critical finding")
-_NOW_HARMLESS: Final = FindingEnd(FindingState.RESOLVED, "the value is gone, or is no longer critical")
+_DELETED: Final = ProvedClosure(FindingState.REMOVED, "the resource was deleted")
+_OMITTED: Final = ProvedClosure(
+    FindingState.REMOVED, "the list is full, so the resource is no longer scanned"
+)
+_NOW_CRITICAL: Final = ProvedClosure(FindingState.REPLACED, "the resource now has a critical finding")
+_NOW_HARMLESS: Final = ProvedClosure(FindingState.RESOLVED, "the value is gone, or is no longer critical")
 
 
 def build_state(ref: StackRef, resources: Resources) -> StackState:
@@ -154,7 +156,7 @@ def find_departures(
     owners: Mapping[str, str],
     surplus: Collection[str],
     listed: Sequence[UnmanagedResource],
-) -> dict[str, FindingEnd]:
+) -> dict[str, ProvedClosure]:
     """Return why resources leave the watchlist, by logical id.
 
     Args:
@@ -167,7 +169,7 @@ def find_departures(
     doubted = {resource.logical_id for resource in listed if resource.may_be_in_stack}
     for name, stack in owners.items():
         verb = "was found in" if name in doubted else "was imported into"
-        departures[name] = FindingEnd(FindingState.DECLARED, f"the resource {verb} stack {stack}")
+        departures[name] = ProvedClosure(FindingState.DECLARED, f"the resource {verb} stack {stack}")
     for resource in report.resources:
         if resource.outcome is Outcome.DELETED:
             departures[resource.logical_id] = _DELETED
@@ -175,8 +177,8 @@ def find_departures(
 
 
 def find_ends(
-    history: FindingHistory, report: StackReport, departures: Mapping[str, FindingEnd]
-) -> dict[str, FindingEnd]:
+    history: FindingHistory, report: StackReport, departures: Mapping[str, ProvedClosure]
+) -> dict[str, ProvedClosure]:
     """Return the proved ends of the findings that a scan no longer reports, by key."""
     read = {resource.logical_id: resource for resource in report.resources if was_read(resource)}
     reported = {(finding.logical_id, tuple(finding.path)) for finding in report.findings}

@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
-from driftwarden.findings.model.finding import END_REASONS, FindingState
+from driftwarden.findings.model.finding import CLOSURE_REASONS, FindingState
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
 from tests.support.handlers.scanner import ScannerHarness
 from tests.support.handlers.shop_stack import ShopStack, deploy, edit, queue, run, shop
@@ -197,7 +197,8 @@ def test_end_of_a_finding_says_whether_a_deploy_undid_the_edit(
     assert f"[ended] Shop us-east-1: {mark}: VisibilityTimeout " in alert["Subject"]
     assert ("a stack update overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
-        run("history", "Shop", "--json").reports["events"][-1]["reason"] == END_REASONS[FindingState(state)]
+        run("history", "Shop", "--json").reports["events"][-1]["reason"]
+        == CLOSURE_REASONS[FindingState(state)]
     )
 
 

@@ -17,7 +17,7 @@ from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.lifecycle import apply_scan
-from driftwarden.findings.model.finding import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingState, ProvedClosure
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan, ScanInputs
 from driftwarden.notifications.alert.build import build_alert_document
@@ -106,11 +106,11 @@ def assume_ends(document: ScanReport, history: FindingHistory) -> ScanInputs:
     """Return the inputs of a scan that proved the end of each finding whose path it found clean."""
     names, indexed = {resource.logical_id for resource in document.resources}, IndexedScan(document)
     ends = {
-        f.key: FindingEnd(FindingState.RESOLVED if f.logical_id in names else FindingState.REMOVED)
+        f.key: ProvedClosure(FindingState.RESOLVED if f.logical_id in names else FindingState.REMOVED)
         for f in history.list_live_findings()
         if indexed.was_path_compared(f.logical_id, path := parse_path(f.path))
         and not overlaps(
             path, (other.path for other in document.findings if other.logical_id == f.logical_id)
         )
     }
-    return ScanInputs(proved_ends=ends)
+    return ScanInputs(proved_closures=ends)

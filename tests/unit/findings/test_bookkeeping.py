@@ -26,7 +26,7 @@ from driftwarden.findings.notices.rules import (
     hash_rule,
     identify_rule,
     index_override_levels,
-    track_rules,
+    track_rule_file_entries,
 )
 from driftwarden.findings.schedule import track_schedule
 from driftwarden.findings.tracking.closing import close_finding
@@ -295,7 +295,9 @@ def test_added_and_removed_rules() -> None:
     },
 )
 def test_rule_stays_used_until_everything_is_compared(scan: ScanReport, used: list[str]) -> None:
-    history = track_rules(make_history(used_rules=["id"]), make_evidence(scan, rules=(RULE, FOREIGN_RULE)))
+    history = track_rule_file_entries(
+        make_history(used_rules=["id"]), make_evidence(scan, rules=(RULE, FOREIGN_RULE))
+    )
     assert (history.used_rules, len(history.rules or {})) == (used, 1)
 
 
@@ -321,7 +323,7 @@ def test_removed_override_has_the_level_that_it_set() -> None:
 
 def test_override_that_only_the_stack_remembers_has_the_level_that_it_set() -> None:
     override = parse_rule("severity", level="medium")
-    history = track_rules(make_history(), make_evidence(make_scan(), rules=(override,)))
+    history = track_rule_file_entries(make_history(), make_evidence(make_scan(), rules=(override,)))
     facts = RuleFileFacts(uri="", changed_at=None, rules={})
     assert facts.rate_removal(hash_rule(override), history) == "medium"
 

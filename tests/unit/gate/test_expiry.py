@@ -30,7 +30,9 @@ def at(hour: int) -> datetime:
 def test_ended_findings(
     ends: dict[str, datetime | None], destroyed_at: datetime | None, ended: list[str], is_expired: bool
 ) -> None:
-    findings = [Mock(logical_id=name, path="DelaySeconds", last_ended_at=time) for name, time in ends.items()]
+    findings = [
+        Mock(logical_id=name, path="DelaySeconds", last_closed_at=time) for name, time in ends.items()
+    ]
     found = EndedFindings.from_history(
         PLAN, Mock(findings=findings, stack_id=PLAN.stack_id, dropped_ends={}, destroyed_at=destroyed_at)
     )

@@ -16,7 +16,7 @@ from driftwarden.findings.model.author import Author, AuthorQuery, AuthorState, 
 from driftwarden.findings.model.finding import FindingState, Revision
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sent import SentLog
-from driftwarden.findings.tracking.revisions import add_end, add_value
+from driftwarden.findings.tracking.revisions import add_closure, add_value
 from driftwarden.notifications.causes import Route, compute_id
 from driftwarden.notifications.changes import ChangeReader, FindingChange
 from driftwarden.notifications.policy import decide
@@ -129,7 +129,7 @@ class Sender:
             finding = replace(finding, state=FindingState.CHANGED, live_hash=step.live_hash)
             finding = add_value(finding, finding)
         else:
-            finding = add_end(replace(finding, state=FindingState(step.end or "resolved")))
+            finding = add_closure(replace(finding, state=FindingState(step.end or "resolved")))
         recent = (*finding.revisions.recent, step)[-MAX_REVISIONS:]
         self.change(stack, findings=[replace(finding, revisions=replace(finding.revisions, recent=recent))])
 

@@ -108,7 +108,7 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
     audit_key: str = ""
 
     @property
-    def is_end(self) -> bool:
+    def is_closure(self) -> bool:
         """Whether the event says that the finding closed, or adds later who undid its edit."""
         return self.event is EventType.ENDED or (self.event is EventType.ATTRIBUTED and bool(self.reason))
 

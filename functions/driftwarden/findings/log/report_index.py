@@ -73,7 +73,7 @@ class ReportIndex:
     def get_write(self, event: FindingEvent) -> ChangeActor | None:
         """Return the API call behind an event's author, with its time and operation, if a report has it."""
         item = self._reported.get(_locate(event))
-        if item and item.write and item.write.summary == event.actor and not event.is_end:
+        if item and item.write and item.write.summary == event.actor and not event.is_closure:
             return item.write
         return None
 
@@ -104,7 +104,7 @@ def _list_sources(timeline: EditTimeline) -> list[_Source]:
         return []
     events = [event for event in timeline.events if event.report_key]
     # A closure has the value of an earlier event, so its report is needed only if that event has expired.
-    with_value = [event for event in events if not event.is_end]
+    with_value = [event for event in events if not event.is_closure]
     return list(map(_locate, with_value or events or [first]))
 
 

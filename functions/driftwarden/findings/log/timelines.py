@@ -85,11 +85,11 @@ class EditTimeline:
             self.written = None
             self._set_state(EditState.OPEN, None)
         elif event.event in _LIVE_STATES:
-            if self._hides_new_value(event):  # Its actor suppressed the value, and did not set it.
+            if self._suppresses_new_value(event):  # Its actor suppressed the value, and did not set it.
                 self.values.append(event.model_copy(update={"actor": "", "reason": ""}))
             self._set_state(_LIVE_STATES[event.event], event)
-        elif event.is_end:
-            self._end(event)
+        elif event.is_closure:
+            self._close(event)
         elif event.event is EventType.ATTRIBUTED:
             self.values[-1:] = [event]
         elif event.event is EventType.REVERTED:
@@ -105,7 +105,7 @@ class EditTimeline:
         is_later_request = event.event is EventType.REQUESTED and event.occurred_at > self.closed.occurred_at
         return is_later_request or event.event in _LIVE_STATES
 
-    def _hides_new_value(self, event: FindingEvent) -> bool:
+    def _suppresses_new_value(self, event: FindingEvent) -> bool:
         """Return whether an `accepted` or `ignored` event suppresses a value that the timeline lacks.
 
         The log has no values, so this is inferred: the severity or title differs, or the same acceptance or
@@ -117,7 +117,7 @@ class EditTimeline:
         response = (event.event, event.actor, event.reason)
         return any((other.event, other.actor, other.reason) == response for other in self.events[:-1])
 
-    def _end(self, event: FindingEvent) -> None:
+    def _close(self, event: FindingEvent) -> None:
         if event.is_end_by_revert:
             self._set_state(EditState.REVERTED, self.written or event)
         elif self.state is not EditState.REVERTED:
@@ -138,7 +138,7 @@ def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     keyed = []
     for own in group_by(events, lambda event: (event.stack_id, event.finding_id)).values():
         repeats = Counter[object]()
-        for timeline in _split_at_ends(own):
+        for timeline in _split_at_closures(own):
             key = _build_edit_key(timeline)
             repeats[key.context] += 1
             keyed.append((key._replace(context=(key.context, repeats[key.context])), timeline))
@@ -156,7 +156,7 @@ def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     return sorted(edits, key=lambda edit: positions[id(edit.events[-1])], reverse=True)
 
 
-def _split_at_ends(events: Sequence[FindingEvent]) -> list[EditTimeline]:
+def _split_at_closures(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     """Split one finding's events each time that it reopens. A decision or outcome stays with its request."""
     timelines = [EditTimeline()]
     by_plan: dict[str, EditTimeline] = {}

@@ -52,7 +52,7 @@ class SentAlert:
         return self.level is not None
 
     @property
-    def awaits_end(self) -> bool:
+    def awaits_closure(self) -> bool:
         """Whether subscribers were last told that the finding is open, and not only in the digest."""
         return self.is_open and not self.is_digest_only
 
@@ -61,9 +61,9 @@ class SentAlert:
 
         That can happen if its path contains a masked secret. `masked_id` is the finding's present id.
         """
-        return self.awaits_end and self.masked_id not in ("", masked_id)
+        return self.awaits_closure and self.masked_id not in ("", masked_id)
 
-    def as_ended(self) -> Self:
+    def as_closed(self) -> Self:
         """Return a copy that counts as closed, so that no reminder and no closure message follows."""
         return replace(self, level=None)
 

@@ -84,7 +84,7 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
         *_iter_known_as_ignored(before, after),
         *_iter_already_suppressed(before),
         *_iter_moved_acceptances(before, after),
-        *_iter_announced_by_end(before, after),
+        *_iter_announced_by_closure(before, after),
     }
 
 
@@ -107,7 +107,7 @@ def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> It
             yield finding.fingerprint
 
 
-def _iter_announced_by_end(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
+def _iter_announced_by_closure(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
     """Yield the fingerprints of open findings' values that are now accepted, ignored or declared.
 
     They need no notice, because the message about the finding's closure says the same.

@@ -122,7 +122,7 @@ class RuleFileFacts(Facts):
         return sorted({*self.seen, *(key[:_HASH_LENGTH] for key in keys)})
 
 
-def track_rules(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
+def track_rule_file_entries(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
     """Return the history with the rule file entries that can apply to the stack, and those that matched."""
     inputs = scan.inputs
     document = scan.document

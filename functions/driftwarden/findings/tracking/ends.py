@@ -1,8 +1,8 @@
 """Decides whether a finding closes, and for which reason.
 
 A scan that does not report a finding has not shown that it is fixed. For example, port 22 was open, and now
-the security group cannot be read. `find_end` therefore closes a finding only with a proof, such as having
-read the expected value again. The proofs are in `ScanInputs.proved_ends`. In later scans, `is_still_closed`
+the security group cannot be read. `find_closure` therefore closes a finding only with a proof, such as having
+read the expected value again. The proofs are in `ScanInputs.proved_closures`. In later scans, `is_still_closed`
 only needs the drift to stay absent.
 
 A closed finding's value can still be live, for example if it was accepted or its resource left the stack.
@@ -15,13 +15,13 @@ from typing import Final
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
-from driftwarden.findings.model.finding import END_REASONS, FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import CLOSURE_REASONS, FindingState, ProvedClosure, TrackedFinding
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
 _MAY_EXIST: Final = "The edited resource may still exist with this value, and is no longer scanned"
-_MATCHES_AGAIN: Final = FindingEnd(FindingState.RESOLVED)
+_MATCHES_AGAIN: Final = ProvedClosure(FindingState.RESOLVED)
 """The ordinary closure: the live value is the expected value again."""
 _SUPPRESSIONS: Final = {
     FindingState.ACCEPTED: SuppressionKind.ACCEPTANCE,
@@ -30,7 +30,7 @@ _SUPPRESSIONS: Final = {
 """In order of precedence: a finding that is both accepted and ignored closes as accepted."""
 
 
-def find_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
+def find_closure(scan: IndexedScan, finding: TrackedFinding) -> ProvedClosure | None:
     """Return why an open or ignored finding closes, or None if the scan does not prove that it does.
 
     Call it for a finding that the scan does not report as open. The first case that applies decides:
@@ -39,65 +39,65 @@ def find_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
     2. The resource was not compared, so nothing is proved.
     3. The finding stands for a failed or incomplete scan, or the automation that manages the stack is known
        to make this change. It is resolved.
-    4. The stack was deleted, or the scan has a proof in `ScanInputs.proved_ends`.
+    4. The stack was deleted, or the scan has a proof in `ScanInputs.proved_closures`.
     """
-    if hidden := _find_hidden_end(scan, finding):
-        return hidden
+    if suppressed := _find_suppressed_closure(scan, finding):
+        return suppressed
     if not scan.was_compared(finding.logical_id):
         return None
     if finding.is_scan_health or find_managing_tool_change(scan, finding):
-        return FindingEnd(FindingState.RESOLVED)
-    return _find_proved_end(scan, finding)
+        return ProvedClosure(FindingState.RESOLVED)
+    return _find_proved_closure(scan, finding)
 
 
-def _find_hidden_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
+def _find_suppressed_closure(scan: IndexedScan, finding: TrackedFinding) -> ProvedClosure | None:
     """Return the closure of a finding whose live value an acceptance or ignore rule now suppresses."""
     if finding.is_open:
         role = _find_ignored_overwriter(scan, finding)
         if role and not _replaces_own_value(finding, role):
             note = f"role {role} overwrote the edit with an ignored value"
-            return FindingEnd(FindingState.OVERWRITTEN, note)
+            return ProvedClosure(FindingState.OVERWRITTEN, note)
 
     suppressions = _find_suppressions(scan, finding)
     for state, kind in _SUPPRESSIONS.items():
         if kind in suppressions:
-            return FindingEnd(state)
+            return ProvedClosure(state)
     return None
 
 
-def _find_proved_end(scan: IndexedScan, finding: TrackedFinding) -> FindingEnd | None:
-    end = scan.inputs.proved_ends.get(finding.key)
+def _find_proved_closure(scan: IndexedScan, finding: TrackedFinding) -> ProvedClosure | None:
+    closure = scan.inputs.proved_closures.get(finding.key)
     if scan.document.destroyed:
         # A finding without a path is about a deleted resource, so it leaves no live value behind.
-        end = FindingEnd(FindingState.REMOVED, remains_live=bool(finding.path))
-    if end is None or end == _MATCHES_AGAIN:
-        return end
+        closure = ProvedClosure(FindingState.REMOVED, remains_live=bool(finding.path))
+    if closure is None or closure == _MATCHES_AGAIN:
+        return closure
 
     # A running stack update saves incomplete states and may still roll back, so all other closures wait for
     # it.
     if scan.document.during_deploy or _may_other_stack_be_changing(scan, finding):
         return None
-    has_left_stack = end.state in (FindingState.REMOVED, FindingState.REPLACED)
-    if has_left_stack and end.remains_live and not end.note:
-        return _warn_if_retained(scan, finding, end)
-    return end
+    has_left_stack = closure.state in (FindingState.REMOVED, FindingState.REPLACED)
+    if has_left_stack and closure.remains_live and not closure.note:
+        return _warn_if_retained(scan, finding, closure)
+    return closure
 
 
-def _warn_if_retained(scan: IndexedScan, finding: TrackedFinding, end: FindingEnd) -> FindingEnd:
+def _warn_if_retained(scan: IndexedScan, finding: TrackedFinding, closure: ProvedClosure) -> ProvedClosure:
     """Return the closure of a finding whose resource left the stack, with a warning if it may still exist.
 
     A stack update can retain the resource that it removes or replaces, or fail to delete it. Another stack
     can also take it over, as in a stack refactor. The finding is not moved to that stack.
     """
     if scan.is_resource_deleted(finding):
-        return FindingEnd(end.state)
+        return ProvedClosure(closure.state)
     if stack := _find_new_stack(scan, finding):
         note = (
             f"the resource left the stack for {stack}. Findings do not move between stacks, so check the "
             "value in that stack"
         )
-        return FindingEnd(FindingState.REMOVED, note, remains_live=True)
-    return end._replace(note=f"{END_REASONS[end.state]}. {_MAY_EXIST}")
+        return ProvedClosure(FindingState.REMOVED, note, remains_live=True)
+    return closure._replace(note=f"{CLOSURE_REASONS[closure.state]}. {_MAY_EXIST}")
 
 
 def _find_new_stack(scan: IndexedScan, finding: TrackedFinding) -> str:
@@ -139,7 +139,7 @@ def is_still_closed(scan: IndexedScan, finding: TrackedFinding) -> bool:
         return is_ignored
     if _find_ignored_overwriter(scan, finding):
         return True
-    is_absent = finding.key in scan.inputs.proved_ends or scan.is_absent(finding)
+    is_absent = finding.key in scan.inputs.proved_closures or scan.is_absent(finding)
     return is_absent and not lacks_snapshot and not is_ignored
 
 

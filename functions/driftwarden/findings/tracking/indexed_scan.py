@@ -28,7 +28,7 @@ from driftwarden.core.model import (
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, FindingEnd, TrackedFinding
+from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, ProvedClosure, TrackedFinding
 from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
@@ -48,7 +48,7 @@ class ScanInputs:
         next_scan_within: The longest time until the next scan.
         stack_revision: Identifies the stack's deployed state.
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
-        proved_ends: Why findings of the history close, by key, where the scan has a proof.
+        proved_closures: Why findings of the history close, by key, where the scan has a proof.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
     """
 
@@ -64,7 +64,7 @@ class ScanInputs:
     services: Mapping[str, str] = field(default_factory=dict)
     unconfirmed_reverts: Sequence[UnconfirmedRevert] = ()
     redactor: Redactor = field(default_factory=Redactor)
-    proved_ends: Mapping[str, FindingEnd] = field(default_factory=dict)
+    proved_closures: Mapping[str, ProvedClosure] = field(default_factory=dict)
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
 
 

@@ -11,7 +11,7 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 
 _FINDING_RETENTION: Final = timedelta(days=30)
-_END_TIME_RETENTION: Final = timedelta(days=90)
+_CLOSURE_TIME_RETENTION: Final = timedelta(days=90)
 """A revert request can wait for 89 days, and expires if its findings have closed (see `gate/expiry.py`)."""
 
 
@@ -27,12 +27,14 @@ def drop_old_findings(history: FindingHistory, now: datetime) -> FindingHistory:
         else:
             dropped.append(finding)
 
-    new_ends = {finding.key: finding.timeline.since for finding in dropped}
-    ends = {
-        key: at for key, at in (history.dropped_ends | new_ends).items() if now - at < _END_TIME_RETENTION
+    new_closures = {finding.key: finding.timeline.since for finding in dropped}
+    closures = {
+        key: at
+        for key, at in (history.dropped_ends | new_closures).items()
+        if now - at < _CLOSURE_TIME_RETENTION
     }
-    sent = history.sent.forget({finding.revisions.id for finding in dropped}.union(new_ends))
-    return history.model_copy(update={"findings": kept, "dropped_ends": ends, "sent": sent})
+    sent = history.sent.forget({finding.revisions.id for finding in dropped}.union(new_closures))
+    return history.model_copy(update={"findings": kept, "dropped_ends": closures, "sent": sent})
 
 
 def _awaits_delivery(history: FindingHistory, finding: TrackedFinding) -> bool:

@@ -10,12 +10,12 @@ from dataclasses import replace
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.property_paths import is_within
-from driftwarden.findings.model.finding import FindingEnd, FindingState, Revisions, TrackedFinding
+from driftwarden.findings.model.finding import FindingState, ProvedClosure, Revisions, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.tracking.closing import close_finding, review_summary
+from driftwarden.findings.tracking.closing import clear_stale_summary, close_finding
 from driftwarden.findings.tracking.conversion import convert_finding, start_revisions
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.findings.tracking.revisions import add_end
+from driftwarden.findings.tracking.revisions import add_closure
 from driftwarden.findings.tracking.transitions import (
     change_timeline,
     keep_evidence,
@@ -84,7 +84,7 @@ def track_dormant_acceptances(
     return after.model_copy(update={"dormant_acceptances": dormant})
 
 
-def add_hidden_undos(
+def add_suppressed_undos(
     findings: list[TrackedFinding], before: FindingHistory, scan: IndexedScan
 ) -> list[TrackedFinding]:
     """Add a closed finding for each value of a trusted role that someone reset to the expected value.
@@ -95,16 +95,16 @@ def add_hidden_undos(
     """
     document = scan.document
     by_key = {finding.key: finding for finding in findings}
-    for hidden in before.suppressed:
-        if not _is_undone(hidden, scan):
+    for suppressed in before.suppressed:
+        if not _is_undone(suppressed, scan):
             continue
-        revisions = start_revisions(hidden.key, document)
-        stored = by_key.get(hidden.key)
+        revisions = start_revisions(suppressed.key, document)
+        stored = by_key.get(suppressed.key)
         if stored and stored.revisions.id:
             revisions = stored.revisions
-        undone = replace(hidden, revisions=revisions, suppression=None)
-        closed = close_finding(add_end(undone), FindingState.RESOLVED, document.finished_at)
-        by_key[hidden.key] = review_summary(closed, before, scan)
+        undone = replace(suppressed, revisions=revisions, suppression=None)
+        closed = close_finding(add_closure(undone), FindingState.RESOLVED, document.finished_at)
+        by_key[suppressed.key] = clear_stale_summary(closed, before, scan)
     return list(by_key.values())
 
 
@@ -115,11 +115,11 @@ def _get_role(finding: TrackedFinding) -> str:
     return finding.suppression.author
 
 
-def _is_undone(hidden: TrackedFinding, scan: IndexedScan) -> bool:
+def _is_undone(suppressed: TrackedFinding, scan: IndexedScan) -> bool:
     """Return whether a role's suppressed value is provably gone, and no stack update explains that."""
-    if not _get_role(hidden) or scan.document.during_deploy or any(scan.find_reported(hidden)):
+    if not _get_role(suppressed) or scan.document.during_deploy or any(scan.find_reported(suppressed)):
         return False
-    return scan.inputs.proved_ends.get(hidden.key) == FindingEnd(FindingState.RESOLVED)
+    return scan.inputs.proved_closures.get(suppressed.key) == ProvedClosure(FindingState.RESOLVED)
 
 
 def _suppress(finding: TrackedFinding, suppression: Suppression, before: FindingHistory) -> TrackedFinding:

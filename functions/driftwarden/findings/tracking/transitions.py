@@ -15,12 +15,12 @@ from driftwarden.core.formatting.timestamps import has_elapsed
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.parts import Attribution
-from driftwarden.findings.tracking.closing import review_summary, update_unreported
+from driftwarden.findings.tracking.closing import clear_stale_summary, update_unreported
 from driftwarden.findings.tracking.conversion import extract_findings
 from driftwarden.findings.tracking.gaps import follow_gaps
 from driftwarden.findings.tracking.grants import compare_grants
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
-from driftwarden.findings.tracking.revisions import MAX_HOLD, confirm_end, confirm_value, track_rating
+from driftwarden.findings.tracking.revisions import MAX_HOLD, confirm_closure, confirm_value, track_rating
 from driftwarden.reports.document import ScanReport
 
 
@@ -38,7 +38,7 @@ def update_findings(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
         if document.covers(finding.logical_id):
             finding = update_unreported(finding, scan)
         if not finding.is_open:
-            finding = confirm_end(review_summary(finding, before, scan), scan)
+            finding = confirm_closure(clear_stale_summary(finding, before, scan), scan)
         findings.append(finding)
     return findings
 
@@ -95,7 +95,9 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedF
     revisions = previous.revisions
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
         revisions = found.revisions
-    timeline = replace(found.timeline, ended_before=previous.last_ended_at, count=previous.timeline.count + 1)
+    timeline = replace(
+        found.timeline, ended_before=previous.last_closed_at, count=previous.timeline.count + 1
+    )
     finding = replace(found, timeline=timeline, revisions=revisions)
     if previous.is_open:
         finding = _continue_open(previous, keep_evidence(finding, previous))

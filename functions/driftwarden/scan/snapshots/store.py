@@ -27,7 +27,7 @@ from driftwarden.core.model import StackState
 from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.findings.health.storage import SNAPSHOT, has_failed, has_problem
 from driftwarden.findings.lifecycle import restore_findings
-from driftwarden.findings.model.finding import FindingEnd, TrackedFinding
+from driftwarden.findings.model.finding import ProvedClosure, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.reports.document import Notice
@@ -52,7 +52,7 @@ log = logging.getLogger(__name__)
 
 class _Comparison(NamedTuple):
     results: list[ResourceScanResult]
-    ends: Mapping[str, FindingEnd]
+    ends: Mapping[str, ProvedClosure]
     next_snapshot: StackSnapshot | None
 
 
@@ -84,7 +84,7 @@ class SnapshotStore:
         self.bucket = bucket
         self.problem = ""
         self.notices: list[Notice] = []
-        self.ends: Mapping[str, FindingEnd] = {}
+        self.ends: Mapping[str, ProvedClosure] = {}
         self._history: FindingHistory | None = None
         self._clients = clients
         self._unsaved = unsaved

@@ -9,11 +9,11 @@ from typing import Any
 from driftwarden.core.findings import Gap, GapCause, Suppression, SuppressionKind
 from driftwarden.core.model import NotComparedCause, Outcome, ResourceState, UnknownValue
 from driftwarden.core.unknown_values import format_unknown
-from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import SCAN_FAILURE_ID, FindingState, ProvedClosure, TrackedFinding
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.tracking.closing import update_unreported
-from driftwarden.findings.tracking.ends import find_end, is_still_closed
-from driftwarden.findings.tracking.revisions import confirm_end, confirm_value, track_rating
+from driftwarden.findings.tracking.ends import find_closure, is_still_closed
+from driftwarden.findings.tracking.revisions import confirm_closure, confirm_value, track_rating
 from driftwarden.reports.document import ScanReport
 from tests.support.findings.scans import (
     DEPLOYING,
@@ -40,9 +40,9 @@ from tests.support.tables import table
 OPEN = make_finding(HIGH)
 CLOSED = replace(OPEN, state=FindingState.RESOLVED)
 CLEAN = make_scan(make_queue())
-RESOLVED = FindingEnd(FindingState.RESOLVED)
-OVERWRITTEN = FindingEnd(FindingState.OVERWRITTEN)
-LEFT = FindingEnd(FindingState.REMOVED, remains_live=True)
+RESOLVED = ProvedClosure(FindingState.RESOLVED)
+OVERWRITTEN = ProvedClosure(FindingState.OVERWRITTEN)
+LEFT = ProvedClosure(FindingState.REMOVED, remains_live=True)
 MAY_EXIST = LEFT._replace(
     note="the resource left the stack. The edited resource may still exist with this value, "
     "and is no longer scanned"
@@ -75,14 +75,18 @@ def declare(policy: Any = "declared", **fields: Any) -> dict[str, Any]:
         "left the stack": (make_scan(make_queue(name="Other")), LEFT, MAY_EXIST),
         "left an empty stack": (make_scan(), LEFT, MAY_EXIST),
         "left for a known stack": (make_scan(), LEFT._replace(note="moved"), LEFT._replace(note="moved")),
-        "left no value": (make_scan(), FindingEnd(FindingState.REMOVED), FindingEnd(FindingState.REMOVED)),
+        "left no value": (
+            make_scan(),
+            ProvedClosure(FindingState.REMOVED),
+            ProvedClosure(FindingState.REMOVED),
+        ),
         "declared elsewhere": (
             CLEAN,
             LEFT._replace(state=FindingState.DECLARED),
             LEFT._replace(state=FindingState.DECLARED),
         ),
         "destroyed stack": (make_scan(destroyed=True), None, MAY_EXIST),
-        "rule": (IGNORED, None, FindingEnd(FindingState.IGNORED)),
+        "rule": (IGNORED, None, ProvedClosure(FindingState.IGNORED)),
         "routine change": (ROUTINE, None, RESOLVED),
         "trusted role": (
             BY_ROLE,
@@ -91,18 +95,18 @@ def declare(policy: Any = "declared", **fields: Any) -> dict[str, Any]:
         ),
     },
 )
-def test_end(scan: ScanReport, proof: FindingEnd | None, end: FindingEnd | None) -> None:
-    assert find_end(make_evidence(scan, proved_ends={OPEN.key: proof} if proof else {}), OPEN) == end
+def test_end(scan: ScanReport, proof: ProvedClosure | None, end: ProvedClosure | None) -> None:
+    assert find_closure(make_evidence(scan, proved_closures={OPEN.key: proof} if proof else {}), OPEN) == end
 
 
 def test_deleted_resource_leaves_no_live_value() -> None:
-    evidence = make_evidence(make_scan(), proved_ends={OPEN.key: LEFT}, is_deleted=lambda _: True)
-    assert find_end(evidence, OPEN) == FindingEnd(FindingState.REMOVED)
+    evidence = make_evidence(make_scan(), proved_closures={OPEN.key: LEFT}, is_deleted=lambda _: True)
+    assert find_closure(evidence, OPEN) == ProvedClosure(FindingState.REMOVED)
 
 
 @table("finding", {"own value": SAME_VALUE, "already ignored": replace(OPEN, state=FindingState.IGNORED)})
 def test_trusted_role_overwrites_only_another_open_value(finding: TrackedFinding) -> None:
-    assert find_end(make_evidence(BY_ROLE), finding) == FindingEnd(FindingState.IGNORED)
+    assert find_closure(make_evidence(BY_ROLE), finding) == ProvedClosure(FindingState.IGNORED)
 
 
 @table(
@@ -149,7 +153,7 @@ def test_path_was_compared(scan: ScanReport, inputs: Any, is_compared: bool) -> 
 
 def test_scan_failure_ends_although_the_state_is_partly_unreadable() -> None:
     scan = make_scan(make_unread_queue(cause=NotComparedCause.UNREADABLE_MAP))
-    assert find_end(make_evidence(scan), make_finding(logical_id=SCAN_FAILURE_ID, type="")) == RESOLVED
+    assert find_closure(make_evidence(scan), make_finding(logical_id=SCAN_FAILURE_ID, type="")) == RESOLVED
 
 
 @table(
@@ -175,7 +179,7 @@ def test_scan_failure_ends_although_the_state_is_partly_unreadable() -> None:
     },
 )
 def test_still_closed(finding: TrackedFinding, scan: ScanReport, has_proof: bool, is_closed: bool) -> None:
-    evidence = make_evidence(scan, proved_ends={finding.key: RESOLVED} if has_proof else {})
+    evidence = make_evidence(scan, proved_closures={finding.key: RESOLVED} if has_proof else {})
     assert is_still_closed(evidence, finding) is is_closed
 
 
@@ -183,14 +187,16 @@ def test_still_closed(finding: TrackedFinding, scan: ScanReport, has_proof: bool
     "proof, remains_live",
     {
         "no proof": (None, True),
-        "still outside the stack": (FindingEnd(FindingState.REMOVED), True),
-        "declared": (FindingEnd(FindingState.DECLARED, remains_live=True), True),
+        "still outside the stack": (ProvedClosure(FindingState.REMOVED), True),
+        "declared": (ProvedClosure(FindingState.DECLARED, remains_live=True), True),
         "gone": (RESOLVED, False),
     },
 )
-def test_value_of_a_returned_resource(proof: FindingEnd | None, remains_live: bool) -> None:
+def test_value_of_a_returned_resource(proof: ProvedClosure | None, remains_live: bool) -> None:
     removed = change_finding(OPEN, state=FindingState.REMOVED, remains_live=True)
-    after = update_unreported(removed, make_evidence(CLEAN, proved_ends={OPEN.key: proof} if proof else {}))
+    after = update_unreported(
+        removed, make_evidence(CLEAN, proved_closures={OPEN.key: proof} if proof else {})
+    )
     assert (after.state, after.closure.remains_live) == (FindingState.REMOVED, remains_live)
 
 
@@ -199,16 +205,18 @@ def test_value_of_a_returned_resource(proof: FindingEnd | None, remains_live: bo
     {
         "rule": (OPEN, IGNORED, None, True),
         "rule for a low value": (make_finding(LOW), IGNORED, None, True),
-        "setting": (OPEN, CLEAN, FindingEnd(FindingState.IGNORED), False),
+        "setting": (OPEN, CLEAN, ProvedClosure(FindingState.IGNORED), False),
         "low value undone": (make_finding(LOW), CLEAN, RESOLVED, True),
         "replaced by a routine value": (OPEN, ROUTINE, None, True),
         "now known to be routine": (SAME_VALUE, ROUTINE, None, False),
     },
 )
 def test_end_needs_an_alert(
-    finding: TrackedFinding, scan: ScanReport, proof: FindingEnd | None, is_announced: bool
+    finding: TrackedFinding, scan: ScanReport, proof: ProvedClosure | None, is_announced: bool
 ) -> None:
-    closed = update_unreported(finding, make_evidence(scan, proved_ends={OPEN.key: proof} if proof else {}))
+    closed = update_unreported(
+        finding, make_evidence(scan, proved_closures={OPEN.key: proof} if proof else {})
+    )
     assert (closed.is_open, bool(closed.revisions.values)) == (False, is_announced)
 
 
@@ -266,7 +274,7 @@ def test_value_gets_a_revision(
 )
 def test_end_gets_a_revision(finding: TrackedFinding, state: FindingState, fields: Any, number: int) -> None:
     evidence = make_evidence(make_scan(make_queue(), **fields))
-    assert confirm_end(replace(finding, state=state), evidence).revisions.number == number
+    assert confirm_closure(replace(finding, state=state), evidence).revisions.number == number
 
 
 @table(

@@ -23,7 +23,7 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.property_paths import overlaps
-from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingState, ProvedClosure, TrackedFinding
 from driftwarden.properties.rules.elements import EntryIndex
 from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.resources.registry import list_property_paths
@@ -41,7 +41,7 @@ from driftwarden.scan.snapshots.storage.document import OpenFinding
 from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_lasting_child, hash_value
 
-_COPY_REMOVED: Final = FindingEnd(FindingState.RESOLVED, "the policy no longer has this target")
+_COPY_REMOVED: Final = ProvedClosure(FindingState.RESOLVED, "the policy no longer has this target")
 
 
 class CheckedResource(NamedTuple):
@@ -284,7 +284,7 @@ class OpenFindingChecker:
                 retained.append(decision.retained)
         return retained
 
-    def _close_departed(self, finding: TrackedFinding) -> FindingEnd:
+    def _close_departed(self, finding: TrackedFinding) -> ProvedClosure:
         """Return the closure of a finding whose physical resource was removed from the stack, or replaced.
 
         The resource may still exist, so an edited value counts as possibly still live.
@@ -292,7 +292,7 @@ class OpenFindingChecker:
         state = FindingState.REMOVED
         if finding.logical_id in self._scanner.state.records:
             state = FindingState.REPLACED
-        return FindingEnd(state, remains_live=bool(finding.path))
+        return ProvedClosure(state, remains_live=bool(finding.path))
 
 
 def _remove_target(finding: TrackedFinding) -> TrackedFinding:

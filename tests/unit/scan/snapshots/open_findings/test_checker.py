@@ -14,7 +14,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT, UNKNOWN, ForeignResource, OtherStacks
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
-from driftwarden.findings.model.finding import FindingEnd, FindingState, TrackedFinding
+from driftwarden.findings.model.finding import FindingState, ProvedClosure, TrackedFinding
 from driftwarden.findings.model.parts import Closure
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker, ResourceLocator
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
@@ -36,7 +36,7 @@ from tests.support.scan.snapshots import (
 )
 from tests.support.scanners import make_record
 
-UNDONE = FindingEnd(FindingState.RESOLVED, "the edit was undone")
+UNDONE = ProvedClosure(FindingState.RESOLVED, "the edit was undone")
 EARLIER_DEPLOY = Expectation(revision="0")
 TAG = {"Key": "a", "Value": "1"}
 
@@ -70,11 +70,11 @@ class TestDecisions:
         assert decide(Scan({}, None), build_finding())[0].note == "the resource was deleted"
 
     def test_deletion_ends_when_the_resource_is_read(self) -> None:
-        assert decide(Scan({}, {}), build_finding(""))[0] == FindingEnd(FindingState.RESOLVED)
+        assert decide(Scan({}, {}), build_finding(""))[0] == ProvedClosure(FindingState.RESOLVED)
 
     def test_known_value_ends_the_finding(self) -> None:
         assert decide(Scan({TIMEOUT: 30}, {TIMEOUT: 30}), build_finding()) == (
-            FindingEnd(FindingState.RESOLVED),
+            ProvedClosure(FindingState.RESOLVED),
             [],
         )
 
@@ -90,7 +90,7 @@ class TestDecisions:
         [
             (60, EARLIER_DEPLOY, None),
             (90, None, None),
-            (90, EARLIER_DEPLOY, FindingEnd(FindingState.OVERWRITTEN)),
+            (90, EARLIER_DEPLOY, ProvedClosure(FindingState.OVERWRITTEN)),
             (30, None, UNDONE),
             (ABSENT, None, UNDONE),
         ],

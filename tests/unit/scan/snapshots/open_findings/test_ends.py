@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.model import ABSENT, Outcome
-from driftwarden.findings.model.finding import FindingEnd, FindingState
+from driftwarden.findings.model.finding import FindingState, ProvedClosure
 from driftwarden.scan.snapshots.open_findings.decision import (
     describe_end,
     end_unread,
@@ -23,10 +23,10 @@ from driftwarden.scan.snapshots.origin import DeploySignal
 from tests.support.scan.snapshots import BY_OTHER_STACK, BY_RULE, TIMEOUT, Scan, build_finding
 
 BEFORE = Expectation(revision="1", deploy="1")
-DECLARED = FindingEnd(FindingState.DECLARED)
-RESOLVED = FindingEnd(FindingState.RESOLVED)
-NOT_DRIFT = FindingEnd(FindingState.RESOLVED, "the value is no longer considered drift")
-BY_OWNER = FindingEnd(FindingState.DECLARED, "stack Team declares the live value", remains_live=True)
+DECLARED = ProvedClosure(FindingState.DECLARED)
+RESOLVED = ProvedClosure(FindingState.RESOLVED)
+NOT_DRIFT = ProvedClosure(FindingState.RESOLVED, "the value is no longer considered drift")
+BY_OWNER = ProvedClosure(FindingState.DECLARED, "stack Team declares the live value", remains_live=True)
 REDECLARED = {"declared": "2", "revision": "2"}
 
 
@@ -62,7 +62,7 @@ def test_undeclared_value_is_ignored_when_the_setting_changes(
 ) -> None:
     before, now = (Expectation(declared=declared, ignores_undeclared=value) for value in ignores)
     end = end_without_value(build_finding(from_snapshot=from_snapshot), before, now)
-    assert end == (FindingEnd(FindingState.IGNORED) if is_ignored else None)
+    assert end == (ProvedClosure(FindingState.IGNORED) if is_ignored else None)
 
 
 @pytest.mark.parametrize(
@@ -111,12 +111,12 @@ def build_case(changes: Any, *, is_changed: bool | None, **fields: Any) -> Unrep
         ({}, False, [BY_OTHER_STACK], BY_OWNER),
         ({}, None, [BY_OTHER_STACK], RESOLVED),
         (REDECLARED, None, [BY_OTHER_STACK], BY_OWNER),
-        (REDECLARED, True, [BY_OTHER_STACK], FindingEnd(FindingState.OVERWRITTEN)),
+        (REDECLARED, True, [BY_OTHER_STACK], ProvedClosure(FindingState.OVERWRITTEN)),
         (REDECLARED, False, [], DECLARED),
         (REDECLARED, None, [], DECLARED),
     ],
 )
-def test_end_names_what_changed(changes: Any, suppressions: Any, end: FindingEnd, is_changed: Any) -> None:
+def test_end_names_what_changed(changes: Any, suppressions: Any, end: ProvedClosure, is_changed: Any) -> None:
     assert describe_end(build_case(changes, is_changed=is_changed), suppressions) == end
 
 
