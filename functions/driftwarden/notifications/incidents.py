@@ -120,7 +120,7 @@ def build_incident(message: Message, now: datetime, *, is_pending: bool) -> Inci
     return Incident(paged_at=now, members=members)
 
 
-def find_ended_members(
+def find_cleared_members(
     incidents: Mapping[str, Incident],
     updates: Sequence[Update],
     loaded: LoadedFacts,
@@ -138,7 +138,7 @@ def find_ended_members(
     if loaded.has_own:
         known.add(_NO_STACK)
     current = {(_get_path(update.stack), update.id): update for update in updates}
-    ended: dict[str, list[IncidentMember]] = {}
+    cleared: dict[str, list[IncidentMember]] = {}
     for name, incident in incidents.items():
         for member in incident.members:
             if member.stack not in known:
@@ -149,8 +149,8 @@ def find_ended_members(
             # A brief member was already undone or hidden when it was sent. Only the next run ends it.
             if member.is_brief and is_before(run_started, incident.paged_at):
                 continue
-            ended.setdefault(name, []).append(member)
-    return ended
+            cleared.setdefault(name, []).append(member)
+    return cleared
 
 
 def select_members(incidents: Mapping[str, Incident], stack: StackId) -> dict[str, Incident]:

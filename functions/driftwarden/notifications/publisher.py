@@ -16,7 +16,7 @@ from driftwarden.notifications.context import SenderContext
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import build_incident
 from driftwarden.notifications.outcome import ErrorLog
-from driftwarden.notifications.recording import record_ended_members
+from driftwarden.notifications.recording import record_cleared_members
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,27 +88,27 @@ class Publisher:
 
     def close_incidents(
         self,
-        ended_members: Mapping[str, list[IncidentMember]],
+        cleared_members: Mapping[str, list[IncidentMember]],
         opened: Mapping[str, Incident],
         stacks: Collection[StackId],
     ) -> dict[str, list[IncidentMember]]:
         """Publish the end of each incident that has no member left.
 
         Args:
-            ended_members: The members that have ended, by the name of their incident.
+            cleared_members: The members that have ended, by the name of their incident.
             opened: The incidents of this delivery's urgent messages, which can add members.
             stacks: The stacks of this delivery. Their finding histories show why an incident closes.
 
         Returns:
-            `ended_members` without the incidents whose end could not be published, so that it stays due.
+            `cleared_members` without the incidents whose end could not be published, so that it stays due.
         """
         facts = self.sender_facts.add_incidents(opened)
-        still_open = record_ended_members(facts, ended_members).sent.incidents
+        still_open = record_cleared_members(facts, cleared_members).sent.incidents
         removable = {}
-        for name, members in ended_members.items():
+        for name, members in cleared_members.items():
             try:
                 if name not in still_open:
-                    self._publish_end(name, members, stacks)
+                    self._publish_closure(name, members, stacks)
                 removable[name] = members
             except Exception as error:
                 self.errors.add_publish_error(error)
@@ -129,7 +129,9 @@ class Publisher:
         publish_notification(context.clients, topic, alarm.render_start(document))
         return has_pager
 
-    def _publish_end(self, incident: str, members: list[IncidentMember], stacks: Collection[StackId]) -> None:
+    def _publish_closure(
+        self, incident: str, members: list[IncidentMember], stacks: Collection[StackId]
+    ) -> None:
         from driftwarden.notifications.alert.alarm import Alarm
         from driftwarden.notifications.alert.incident_closure import explain_closure
         from driftwarden.notifications.alert.loader import AlertLoader

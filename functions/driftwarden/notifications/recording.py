@@ -92,11 +92,11 @@ def _is_recovery_delivered(problem: Problem, finished: Mapping[str, int]) -> boo
     return bool(problem.ended_at) and finished.get(problem.key) == problem.revision
 
 
-def record_ended_members(facts: F, ended: Mapping[str, Sequence[IncidentMember]]) -> F:
+def record_cleared_members(facts: F, cleared: Mapping[str, Sequence[IncidentMember]]) -> F:
     """Return the facts without these members of their incidents, and without the incidents that have none."""
     incidents = {}
     for name, incident in facts.sent.incidents.items():
-        keys = {(member.stack, member.id) for member in ended.get(name, ())}
+        keys = {(member.stack, member.id) for member in cleared.get(name, ())}
         if members := [member for member in incident.members if (member.stack, member.id) not in keys]:
             incidents[name] = incident.model_copy(update={"members": members})
     return facts.replace_incidents(incidents)

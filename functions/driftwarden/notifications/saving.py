@@ -31,7 +31,7 @@ from driftwarden.notifications.known_authors import OWN_LEVELS, SHARED_LEVELS, K
 from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.policy import DeliveryPlan
 from driftwarden.notifications.publisher import ChatResult, Published
-from driftwarden.notifications.recording import record_ended_members, record_updates
+from driftwarden.notifications.recording import record_cleared_members, record_updates
 from driftwarden.notifications.situation import SenderKind
 
 F = TypeVar("F", bound=Facts)
@@ -142,14 +142,17 @@ class DeliverySaver(Generic[F]):
         return unsaved_stacks
 
     def save_sender_facts(
-        self, opened: Mapping[str, Incident], ended_members: Mapping[str, list[IncidentMember]], now: datetime
+        self,
+        opened: Mapping[str, Incident],
+        cleared_members: Mapping[str, list[IncidentMember]],
+        now: datetime,
     ) -> StoredFacts[F]:
         """Update the sender's own facts and its incidents, and release them for other senders."""
         stored = self._sender_facts
         chat = self._published.chat
         if not stored.is_saved:
             return stored
-        has_changed = self._published.messages or self._silent or ended_members or chat.was_tried
+        has_changed = self._published.messages or self._silent or cleared_members or chat.was_tried
         if not has_changed and not stored.content.sent.claimed_at:
             return stored
 
@@ -160,7 +163,7 @@ class DeliverySaver(Generic[F]):
 
         def change(facts: F) -> F:
             facts = self._own_updates.apply(facts, has_chat=chat.is_in_use)
-            facts = record_ended_members(facts.add_incidents(opened), ended_members)
+            facts = record_cleared_members(facts.add_incidents(opened), cleared_members)
             sent = record_authors(facts.sent, messages, self._silent, now, levels)
             sent = record_messages(sent, messages, now)
             released = sent.model_copy(update={"claimed_at": None})

@@ -183,7 +183,7 @@ DECISIONS: Final[dict[str, tuple[list[Update], SentLog, Situation, str]]] = {
 def test_decision(updates: list[Update], sent: SentLog, situation: Situation, expected: str) -> None:
     decision = decide(updates, sent, situation)
     lines = [f"page {page.incident.rsplit('-', 1)[0]} {page.grouping}".strip() for page in decision.messages]
-    lines += [f"{len(members)} ended" for members in decision.ended_members.values()]
+    lines += [f"{len(members)} ended" for members in decision.cleared_members.values()]
     assert ", ".join(lines) == expected
 
 
