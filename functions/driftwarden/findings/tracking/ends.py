@@ -2,8 +2,8 @@
 
 A scan that does not report a finding has not shown that it is fixed. For example, port 22 was open, and now
 the security group cannot be read. `find_closure` therefore closes a finding only with a proof, such as having
-read the expected value again. The proofs are in `ScanInputs.proved_closures`. In later scans, `is_still_closed`
-only needs the drift to stay absent.
+read the expected value again. The proofs are in `ScanInputs.proved_closures`. In later scans,
+`is_still_closed` only needs the drift to stay absent.
 
 A closed finding's value can still be live, for example if it was accepted or its resource left the stack.
 """
