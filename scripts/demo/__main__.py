@@ -72,7 +72,7 @@ class Demo:
         return webshop.get_physical_id("WebGroup"), queue
 
     def _edit(self, group: str, queue: str) -> None:
-        self._progress.print_step("Two people edit resources by hand")
+        self._progress.print_step("Two people edit resources manually")
         open_ssh(self._emulator, group)
         self._progress.print_detail(f"{ALICE} opens port 22 in {STACK}.")
         raise_timeout(self._emulator, queue)
@@ -149,7 +149,7 @@ def main(page_folder: Path) -> None:
     except CheckFailed as error:
         sys.exit(f"\nThe demo failed. {error}")
     progress.print_text("\nTo review and respond to edits in your browser, run `make demo-ui`.")
-    progress.print_text("To do this by hand, and to accept, ignore or keep an edit, follow docs/tutorial.md.")
+    progress.print_text("To do this yourself, and to accept, ignore or keep an edit, follow docs/tutorial.md.")
 
 
 if __name__ == "__main__":

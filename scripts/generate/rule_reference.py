@@ -39,7 +39,7 @@ by the worst action that it matches.
 
 ## Public grants
 
-A grant to `*` is public, and critical, unless one of these limits it:
+A statement that allows the principal `*` is public, and therefore critical, unless something restricts it:
 
 - Its condition names fixed callers, such as an account, a VPC or a narrow address range.
 - Only a VPC reaches the resource: a VPC endpoint, the mount targets of a file system, or a search domain or
@@ -49,7 +49,7 @@ A grant to `*` is public, and critical, unless one of these limits it:
 
 Removing or weakening a Deny is critical if any part of a grant becomes public. So is replacing its
 callers, except on such an API. One more address in its list is high. A Deny that only demands TLS, or that
-names the callers whom it denies, stops no stranger.
+names the callers whom it denies, does not count, because it lets any other caller in.
 
 ## AWS's own accounts
 
@@ -98,8 +98,8 @@ responses. None of the attacks has been run on AWS.
 | Edit the `aws-auth` ConfigMap | Stratus | **missed**: it is inside Kubernetes |
 | Share a snapshot or image | Stratus, Endgame | **missed**: no stack declares it |
 
-A fleet also rates a new administrator user, backdoor role or trust anchor as critical, although it belongs to
-[no stack](../guides/resources-in-no-stack.md).
+A fleet also rates a new administrator user, backdoor role or trust anchor as critical, although it is an
+[unmanaged resource](../guides/resources-in-no-stack.md).
 Other tests [attack the approval of a revert](../../tests/integration/gate/README.md).
 
 ## All rules
@@ -195,10 +195,10 @@ _CODED_RULES: Final = {
     "P-SG-WIDE": (_GROUP, "A rule admits other private sources. Low if rules are removed or narrowed"),
     "S-PLAINTEXT": (_ANY, "A change that is otherwise below high adds a credential that reports would mask"),
     "S-ROTATED": (_ANY, "The live value is an earlier version of the referenced secret"),
-    "U-CREATED": (_ANY, "A new resource belongs to no stack, and has no critical value"),
-    "U-RETAINED": (_ANY, "A retained resource belongs to no stack, and has no critical value"),
-    "U-USER": ("`IAM::User`", "A new one belongs to no stack"),
-    "U-TRUST": ("`IAM::*Provider` `RolesAnywhere::TrustAnchor`", "A new one belongs to no stack"),
+    "U-CREATED": (_ANY, "A new unmanaged resource has no critical value"),
+    "U-RETAINED": (_ANY, "A resource that a stack retained has no critical value"),
+    "U-USER": ("`IAM::User`", "A new user belongs to no stack"),
+    "U-TRUST": ("`IAM::*Provider` `RolesAnywhere::TrustAnchor`", "A new resource belongs to no stack"),
 }
 """The types and trigger of each rule that is written as code. `render_page` fails if one is missing."""
 

@@ -145,7 +145,7 @@ class Cleanup:
                 elif resource_type == "AWS::KMS::Key":
                     self._delete_key(physical_id)
                 else:
-                    raise DriftwardenError("The stack retained it. Delete it by hand.")
+                    raise DriftwardenError("The stack retained it. Delete it manually.")
         if any(stack["StackName"] == self.names.deployment for stack in stacks):
             self.retained.extend(_SHARED_RESOURCES)
 

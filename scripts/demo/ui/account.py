@@ -62,7 +62,7 @@ class DemoAccount:
         progress.print_step("Deploy seven stacks and Driftwarden to a local AWS emulator")
         self._deploy()
 
-        progress.print_step("For a month, three people, a tool and an intruder edit resources")
+        progress.print_step("For a month, three people, a job and an intruder edit resources")
         progress.print_detail("The scans are real. Their clock is moved back, to give you a history.")
         self._play_month()
 
