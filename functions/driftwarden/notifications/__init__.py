@@ -1,46 +1,42 @@
-"""Sends what scans and discovery have stored.
+"""Tells people what scans have found, without losing an alert and without flooding anyone.
 
-`updates` compares the facts with what was sent, `policy` decides which messages are due, and `delivery`
-publishes and records them. The first two do no I/O. `alert/` renders a message, `digest/` queues changes and
-builds the daily digest, and `sinks/` has the destinations.
+Every scan finds the same drift again, one script can change 200 stacks, and SNS or S3 can fail at any moment.
+So scans send nothing themselves. They store *facts* in S3: findings (drift), problems (lasting faults in
+Driftwarden's own work, such as a denied region) and notices (one-time events, such as a changed rule file).
+Next to the facts, under `sent`, each stored object records what has been sent about them. This package sends
+the difference.
 
-Scans, discovery and integrations only store facts: findings, problems and notices. Each stored object keeps
-what was sent apart from them, under `sent`.
+For example, Alice opens port 22 to the internet. One *delivery* (a call of `deliver`) then does this:
 
-A finding gets a revision when a scan confirms a change. Suppose that port 22 is opened (revision 1) and
-closed (revision 2) while SNS is down. `sent` has neither, so the next delivery still sends revision 1 as
-critical.
+1. `updates.py` and `urgent.py` deduplicate. They compare the facts with `sent` and list the differences,
+   called *updates*, for each *route* (destination): the SNS topic for alerts, chat, and the SNS topic for the
+   pager. The open port is critical, so it is new for all three.
+2. `policy.py` decides for each update whether it is sent now, goes to the daily digest, waits, or is
+   suppressed. `grouping.py` combines related updates into messages. Steps 1 and 2 do no I/O.
+3. `publisher.py` publishes the messages. `alert/` describes each as an `AlertDocument`, the JSON body from
+   which the email, chat and pager texts are rendered. The pager message opens an incident, which
+   `incidents.py` closes once the port is no longer an open critical finding.
+4. `saving.py` writes `sent`, for each route separately. If chat was down, the next delivery retries only
+   chat. If nothing changes, the next scan sends nothing.
 
-Each message to the urgent topic opens an incident (`incidents.py`). `deliver` stores it before it publishes
-the message, so a retry has the same name. It sends the end once no member is urgent (`urgent.py`). If S3
-rejects an incident, the scan lease or the histories of its stacks keep it until the next delivery.
+`digest/` collects the changes that needed no alert into one message a day. `sinks/` has the destinations,
+such as SNS and Security Hub. The approval gate sends its own messages.
 
-A revision also records its author. `AuthorFinder` in `cloudtrail/attribution/` is the only lookup, and
-the `who` of reports and alerts is derived from its result. `timing.py` alone decides between an alert and the
-digest. It uses the authors in the `sent` of the fleet, or of the listed stack and its `AccountFacts`
-(`known_authors.py`).
+Who calls `deliver` depends on how a stack is configured (`situation.py`). The scanner of a *listed stack*,
+one that the configuration names, calls it after each scan. For a *fleet*, whose stacks Driftwarden discovers,
+the coordinator calls it at the end of each *run* (a scheduled pass over those stacks), so that one message
+can cover many stacks. The coordinator also calls it when a scan between runs asks for that through the alerts
+queue. A function that cannot store its facts calls `deliver` with the unsaved facts.
 
-`sent` has the last alerts of each route: the topic, chat and the urgent topic. A route that fails gets what
-it missed later, and the others get nothing twice. A notice waits for chat for only one day.
-
-`alert/build.py` describes each message as an `AlertDocument`. That is the JSON body, and the email, chat and
-the urgent message are rendered from it alone.
-
-The caller says which kind of sender it is (`Situation`). The scanner of a listed stack calls `deliver` after
-each scan. For a fleet, the coordinator calls it at the end of a run, and when a scan between runs has sent a
-request to the alerts queue. If a function cannot store a fact, it calls `deliver` with the unsaved facts. The
-approval gate sends its own messages.
-
-These files decide between an alert and the digest:
+To learn why a change did or did not alert, follow these questions:
 
 - How severe is it? `severity/classify.py`.
-- Is it a new value or an end, and who made it? `apply_scan` in `findings/lifecycle.py`, and
-  `findings/authors/recording.py`
-- Is it held? For a deploy: `findings/tracking/revisions.py`. For CloudTrail: `findings/authors/waiting.py`.
-  For the same edit in another stack: `notifications/holds.py`.
-- Alert or digest? `TimingClassifier._judge` in `notifications/timing.py`. `changes.py` beside it defines the
-  flags that it reads, and `policy.py` combines the result with the holds.
-- Has this tool alerted before, and when is it forgotten? `notifications/known_authors.py`, and
-  `_resets_authors` in `changes.py`
-- Does the pager get it too? `notifications/urgent.py`
+- Did the finding get a new value or close, and who made the edit? `apply_scan` in `findings/lifecycle.py`,
+  and `findings/authors/recording.py`. The CloudTrail lookup is `AuthorFinder` in `cloudtrail/attribution/`.
+- Is the alert delayed? For a stack update: `findings/tracking/revisions.py`. For CloudTrail:
+  `findings/authors/waiting.py`. For a rate limit: `holds.py`.
+- Alert or digest? `TimingClassifier._judge` in `timing.py`, which reads the flags that `changes.py` defines.
+- Has this automated role alerted before, and when is that forgotten? `known_authors.py`, and
+  `_resets_authors` in `changes.py`.
+- Does the pager get it too? `urgent.py`.
 """

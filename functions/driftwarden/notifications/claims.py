@@ -1,7 +1,8 @@
-"""Keeps two senders from delivering the same facts at once.
+"""A best-effort lock that keeps two Lambda invocations from sending the same alerts at the same time.
 
-For example, the scanners of all listed stacks share the facts of a rule file. The first one to store its
-time in `SentLog.claimed_at` sends the file's changes. `deliver` clears that time when it ends.
+For example, someone changes the rule file, and the scanners of 20 stacks all notice that. They share one S3
+object for that file's notices. The first scanner that writes its time to `SentLog.claimed_at`, with a
+conditional write, sends the alert, and the others skip it. `deliver` clears the time when it finishes.
 """
 
 from __future__ import annotations
@@ -17,16 +18,23 @@ from driftwarden.findings.model.sent import SentLog
 from driftwarden.findings.storage.store import StoredFacts
 
 CLAIM_TIMEOUT: Final = timedelta(minutes=5)
-"""After this time, another sender takes over, because the first one may have crashed."""
+"""After this time a claim expires, because the invocation that holds it may have crashed."""
 F = TypeVar("F", bound=Facts)
 
 log = logging.getLogger(__name__)
 
 
 def claim_facts(stored: StoredFacts[F], now: datetime, *, takes_over: bool = False) -> StoredFacts[F] | None:
-    """Become the only sender of these facts until `deliver` ends, or return None if another sender is.
+    """Take the lock for sending the alerts of one stored object. `deliver` releases it.
 
-    If S3 fails, they are returned without a claim, because a duplicate alert is better than none.
+    Args:
+        stored: The object with the findings, problems or notices to send.
+        now: Current time.
+        takes_over: Take the lock even if another invocation holds it.
+
+    Returns:
+        The object, which may have been reloaded, or None if another invocation holds the lock. If S3 fails,
+            the object is returned without the lock, because a duplicate alert is better than none.
     """
     if not stored.is_saved:
         return stored

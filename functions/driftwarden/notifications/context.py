@@ -1,4 +1,9 @@
-"""Where a sender finds what its messages are about, and where it publishes them."""
+"""The AWS resources that a delivery needs: SNS topics to publish to, and loaders for S3 objects.
+
+The code that decides what to send does no I/O and keeps little about each finding. To write the alert about
+an open port in the stack Shop, the publisher must load Shop's finding history and report, and know the ARN of
+the SNS topic. Each Lambda function that sends alerts supplies these in a `SenderContext`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from driftwarden.storage.location import ReportLocation
 
 
 class StoredReport(NamedTuple):
-    """A scan's report and its location, or else the redacted reason why it could not be stored."""
+    """A scan's report and where it is in S3. If storing failed, `storage_error` has the redacted reason."""
 
     document: ScanReport
     location: ReportLocation | None
@@ -26,15 +31,16 @@ class StoredReport(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SenderContext:
-    """The topics, names and loaders of one sender.
+    """The SNS topics, names and S3 loaders with which one fleet, stack or account sends its alerts.
 
     Attributes:
-        topics: The ARN of each route that exists. That of `TOPIC` is the shared topic.
-        owner_prefix: Starts the names of the owners' topics; "" if there are none.
-        name: The fleet, listed stack or account, as a subject names it.
-        load_history: Returns a stack's history, or raises `PublishError`.
-        load_report: Returns the report with this key or one that can stand in for it, or None.
-        page: The status page for a fleet, or the report of a listed stack.
+        topics: The SNS topic ARN of each configured route. For `Route.TOPIC` it is the shared alerts topic.
+        owner_prefix: The name prefix of the SNS topics for individual owners (teams); "" if there are none.
+        deployment: The name of the Driftwarden deployment.
+        name: The fleet, stack or account, as an alert's subject names it.
+        load_history: Returns a stack's finding history, or raises `PublishError`.
+        load_report: Returns the report with this S3 key or one that can stand in for it, or None.
+        page: What alerts link to: the status page for a fleet, or the scan report for a single stack.
     """
 
     clients: Clients
@@ -48,7 +54,7 @@ class SenderContext:
     page: ReportLocation | None = None
 
     def has_pager(self) -> bool:
-        """Ask SNS whether the urgent topic has a confirmed subscriber."""
+        """Ask SNS whether the pager's SNS topic has a confirmed subscriber. False without that SNS topic."""
         # Imported lazily: most scans send no alert.
         from driftwarden.notifications.sinks.sns import has_confirmed_subscriber
 
@@ -57,7 +63,7 @@ class SenderContext:
         return has_confirmed_subscriber(self.clients, self.topics[Route.URGENT])
 
     def has_owner_topic(self, owner: str) -> bool:
-        """Ask SNS whether an owner has a topic."""
+        """Ask SNS whether an owner (a team) has an SNS topic of its own for alerts."""
         from driftwarden.notifications.sinks.sns import has_owner_topic
 
         return has_owner_topic(self.clients, self.topics[Route.TOPIC], self.owner_prefix, owner)

@@ -1,4 +1,10 @@
-"""Divides the updates that are due into messages, without I/O."""
+"""Combines related updates into messages, so that one event does not send hundreds of emails. No I/O.
+
+For example, a script changes a queue policy and a tag in the same 200 stacks. Both changes affect the same
+set of stacks, so they are probably one event and share one message. An unrelated edit in one stack gets a
+message of its own. As a rate limit, an account gets at most `MESSAGES_PER_ACCOUNT` such messages per
+delivery, plus one that has all the rest.
+"""
 
 from __future__ import annotations
 
@@ -11,22 +17,32 @@ from driftwarden.core.grouping import group_by
 from driftwarden.notifications.causes import Route, Update
 
 MESSAGES_PER_ACCOUNT: Final = 10
-"""Messages of one delivery that are about a single account. Its other updates share one message."""
+"""Rate limit per delivery, route and owner. An account's further updates share one `overflow` message."""
 
 Grouping: TypeAlias = Literal["", "cause", "deleted", "overflow", "inventory", "reminder"]
-"""Why a message has several updates. It is empty for the alert of one stack."""
+"""Why updates share a message. It is stored as `SentAlert.grouping`.
+
+- "": they are about one stack.
+- cause: they are the same kind of change in several stacks, or problems or notices of one kind.
+- deleted: their stacks were deleted.
+- overflow: their account has exceeded `MESSAGES_PER_ACCOUNT`.
+- inventory: a fleet's first scans found them.
+- reminder: they are still open, and the `every_scan` setting repeats them.
+"""
 UNGROUPED: Final = ""
-"""The `Grouping` of the news of one stack or rule file."""
+"""The `Grouping` of a message about a single stack."""
 
 
 @dataclass(frozen=True, eq=False)
 class Message:
-    """The updates that one route gets in one alert.
+    """The updates that are sent together as one alert, on one route (destination).
 
     Attributes:
-        owner: Whose topic gets it; "" for the shared topic, and for the routes that all owners share.
-        watched_stack_count: For an inventory, the size of the fleet, with `watched_account_count`.
-        incident: The name of the incident that an urgent message opens.
+        owner: The team whose SNS topic gets it; "" for the shared SNS topic, and normally for chat and the
+            pager, which all teams share.
+        watched_stack_count: How many stacks the fleet has. Set only for the summary of its first scans.
+        watched_account_count: How many accounts those stacks are in.
+        incident: For a pager message, the name of the incident that it opens.
     """
 
     route: Route
@@ -39,12 +55,15 @@ class Message:
 
     @property
     def rank(self) -> tuple[bool, int]:
-        """The rank of its most severe cause."""
+        """A sort key that puts the message with the most severe update first (see `Cause.rank`)."""
         return min(update.cause.rank for update in self.updates)
 
 
 def group_updates(route: Route, owner: str, updates: Iterable[Update]) -> list[Message]:
-    """Return the messages that together have each update once, most severe first."""
+    """Divide the updates of one route and owner into messages. Each update is in exactly one message.
+
+    The most severe message comes first, and the `overflow` messages of rate-limited accounts come last.
+    """
     messages = []
     counts: Counter[str] = Counter()
     overflow: dict[str, list[Update]] = {}
@@ -69,10 +88,10 @@ def _get_account(update: Update) -> str:
 
 
 def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator[Message]:
-    """Yield a message for each set of stacks. Causes that affect the same stacks are one change.
+    """Yield one message for all kinds of change (`Cause`) that affect exactly the same stacks.
 
     For example, a policy and a tag that both changed in stacks A and B share a message. All deleted stacks
-    share another. Problems, and notices about no stack, get one message for each kind.
+    share another. Problems, and notices that concern no single stack, get one message for each kind.
     """
     deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     stacks = {

@@ -1,8 +1,12 @@
-"""Decides which incident an urgent message opens, and when an incident ends, without I/O.
+"""Opens and closes pager incidents, so that a retry does not open a second one and none stays open forever.
 
-The updates of one message are the members of one incident. The sender stores the incident before it
-publishes the message. If it then fails to record that, it repeats the message under the same name, which
-opens no other incident.
+A pager deduplicates by name, and keeps an incident open until it gets a message that closes that name. Each
+pager message therefore gets a stable incident name, and its findings, problems or notices become the
+incident's *members*. For example, port 22 is opened in three stacks, which makes one incident with three
+members. The incident closes when none of the three is an open critical finding any more.
+
+`deliver` stores the incident before it publishes the message. If recording the message then fails, the next
+delivery repeats it under the same name. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -21,7 +25,7 @@ from driftwarden.notifications.situation import LoadedFacts
 from driftwarden.storage.keys import build_stack_path, encode_segment
 
 _NO_STACK: Final = ""
-"""The `IncidentMember.stack` of a fact of a fleet, an account or a rule file."""
+"""The `IncidentMember.stack` of a problem or notice that belongs to a fleet, an account or a rule file."""
 _MAX_LABEL_LENGTH: Final = 100
 """With the deployment's name and the hash, an alarm name stays within CloudWatch's 255 characters."""
 
@@ -33,13 +37,19 @@ def split_repeated_messages(
     *,
     retries_urgent: bool,
 ) -> tuple[list[Message], list[Update]]:
-    """Return the messages whose incident already has a name, and the other updates that are due.
+    """Separate the pager updates that belong to an existing incident from those that need a new one.
+
+    An unchanged update is dropped, unless its message must be retried or its incident is no longer stored.
 
     Args:
-        updates: All updates for the urgent topic.
-        incidents: The sender's open incidents, by name.
-        loaded: The objects whose facts are all among the updates.
-        retries_urgent: The urgent topic now has a subscriber, so pending members are sent again.
+        updates: All updates for the pager, including unchanged ones.
+        incidents: The stored open incidents, by name.
+        loaded: The stored objects that this delivery has read in full.
+        retries_urgent: The pager's SNS topic now has a subscriber, so messages that reached nobody are sent
+            again.
+
+    Returns:
+        The messages to send under an existing incident name, and the remaining changed updates.
     """
     index = _IncidentIndex(incidents)
     repeated: dict[str, list[Update]] = {}
@@ -73,22 +83,23 @@ class _IncidentIndex:
                     self._pending.add((name, member.stack, member.id))
 
     def find_by_value(self, update: Update) -> str | None:
-        """Return the name of the incident that the same value has opened."""
+        """Return the name of the open incident that already reports this value in this stack, or None."""
         return self._names_by_value.get((_get_path(update.stack), update.value_id))
 
     def is_pending(self, update: Update) -> bool:
-        """Return whether the update's message was not published, or its topic had no confirmed subscriber."""
+        """Return whether the update's pager message reached nobody: it failed, or there was no subscriber."""
         return (update.sent_alert.incident, _get_path(update.stack), update.id) in self._pending
 
     def is_incident_missing(self, update: Update) -> bool:
-        """Return whether the update has opened an incident, but is a member of none."""
+        """Return whether the update has paged before, but no stored open incident includes it."""
         return bool(update.sent_alert.incident) and (_get_path(update.stack), update.id) not in self._members
 
 
 def name_incident(message: Message, fleet: str) -> Message:
-    """Return an urgent message with the name of its new incident, such as `Shop-3f0c6b5d6a1e4d0f`.
+    """Return a pager message with the name of its new incident, such as `Shop-3f0c6b5d6a1e4d0f`.
 
-    The name depends only on the values, so that it is the same on a retry even if nothing could be stored.
+    The name depends only on the stacks and the reported values, and not on the time. A retry therefore gets
+    the same name, and opens no second incident, even if nothing could be stored.
     """
     first = message.updates[0]
     stacks = {update.stack for update in message.updates}
@@ -106,7 +117,10 @@ def name_incident(message: Message, fleet: str) -> Message:
 
 
 def build_incident(message: Message, now: datetime, *, is_pending: bool) -> Incident:
-    """Return the incident that an urgent message opens."""
+    """Return the record of the incident that a pager message opens, with one member for each update.
+
+    `is_pending` means that the message is not yet known to have reached a subscriber.
+    """
     members = [
         IncidentMember(
             stack=_get_path(update.stack),
@@ -126,13 +140,16 @@ def find_cleared_members(
     loaded: LoadedFacts,
     run_started: datetime | None,
 ) -> dict[str, list[IncidentMember]]:
-    """Return the members that no longer keep their incident open, by its name.
+    """Return, by incident name, the findings, problems and notices that no longer keep that incident open.
+
+    A member stops counting once it is no longer urgent, for example because it was fixed or accepted.
 
     Args:
-        incidents: The sender's open incidents.
-        updates: All updates for the urgent topic.
-        loaded: The objects whose facts are all among the updates. Only their members can end.
-        run_started: When this run started; None after an event.
+        incidents: The stored open incidents, by name.
+        updates: All updates for the pager. A member without an update is no longer urgent.
+        loaded: The stored objects that this delivery has read in full. The members of any other object are
+            kept, because a missing update says nothing about them.
+        run_started: When this scheduled run started; None after a partial scan, as for a change event.
     """
     known = set(map(build_stack_path, loaded.stacks))
     if loaded.has_own:
@@ -146,7 +163,8 @@ def find_cleared_members(
             update = current.get((member.stack, member.id))
             if update and _keeps_open(update, member):
                 continue
-            # A brief member was already undone or hidden when it was sent. Only the next run ends it.
+            # A brief member was already undone or suppressed when it paged. Closing its incident at once
+            # could cancel the page before anyone sees it, so that waits for the next run.
             if member.is_brief and is_before(run_started, incident.paged_at):
                 continue
             cleared.setdefault(name, []).append(member)
@@ -154,7 +172,7 @@ def find_cleared_members(
 
 
 def select_members(incidents: Mapping[str, Incident], stack: StackId) -> dict[str, Incident]:
-    """Return the incidents that have members in a stack, each with only those."""
+    """Return the incidents that concern a stack, each reduced to its members in that stack."""
     path = build_stack_path(stack)
     selected = {}
     for name, incident in incidents.items():

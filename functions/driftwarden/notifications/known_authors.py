@@ -1,10 +1,15 @@
-"""Remembers the tools' roles that have alerted. A person or an unknown author is never known. No I/O.
+"""Remembers which automated roles have already caused an alert, so that their repeats go to the digest.
 
-A tool is known for one scope and one severity. From high on, the scope is the finding. Below high, it is
-that property of that resource type in all stacks of one owner.
+For example, a tagging job changes the tag `Cost` in one stack. That alerts, and makes the job's role a *known
+author* until it has not repeated the edit for 30 days. A person or an unidentified principal never becomes
+known, and no role is known for critical edits.
 
-A fleet keeps all its authors with its own facts. A listed stack keeps those from high on in its history, and
-the others in the `AccountFacts`, which other stacks' scanners can write too.
+A role is known for one severity and one *scope*. For a high edit, the scope is that one finding. For a medium
+or low edit, it is that property of that resource type in all stacks of one owner (team).
+
+A fleet stores all its known authors in its own S3 object. A listed stack stores those for high edits in its
+finding history, and the others in `AccountFacts`, which the scanners of other stacks can write too. This
+module does no I/O.
 """
 
 from __future__ import annotations
@@ -20,24 +25,27 @@ from driftwarden.notifications.causes import Route, Update, compute_id, format_c
 from driftwarden.notifications.changes import FindingChange, FindingChanges
 
 OWN_LEVELS: Final = (SeverityLevel.HIGH,)
-"""The severities whose authors are known only to one finding. No author is known at critical."""
+"""The severities at which a role is known only for one finding. No role is ever known at critical."""
 SHARED_LEVELS: Final = (SeverityLevel.MEDIUM, SeverityLevel.LOW)
+"""The severities at which a role is known for a property in all stacks of one owner."""
 RETENTION: Final = timedelta(days=30)
 MAX_ENTRIES: Final = 20_000
 """Limits the stored object to about 1.5 MB. The oldest authors are forgotten, so they alert again."""
 _PENDING_SUFFIX: Final = " pending"
-"""Marks the key for a stack whose alert could not name its author yet.
+"""Marks a placeholder entry: a stack has alerted, but CloudTrail had not yet shown who made the edit.
 
-The same edit in other stacks waits for its own author. A job that tags 200 stacks just before their scans
-would otherwise send 200 alerts.
+While the placeholder exists, the same edit in other stacks waits for CloudTrail instead of alerting. A job
+that tags 200 stacks just before their scans would otherwise send 200 alerts.
 """
 _KEY_SEPARATOR: Final = " tool "
 
 
 class KnownAuthors:
-    """A mutable copy of `SentLog.known_authors`, without the entries that have expired at `now`.
+    """The automated roles whose edits have alerted before, with the time of each role's last edit.
 
-    An entry's key is `SEVERITY tool HASH`, with a hash of the identity. Any other key is dropped.
+    It is a mutable copy of `SentLog.known_authors`, without the entries that are older than `RETENTION`. The
+    stored form is `{scope: {key: time}}`. A scope is a finding, or a property in all of an owner's stacks. A
+    key is `SEVERITY tool HASH`, with a hash of the role. `to_dict` drops any other key.
     """
 
     def __init__(self, stored: Mapping[str, Mapping[str, datetime]], now: datetime) -> None:
@@ -47,12 +55,15 @@ class KnownAuthors:
             self._scopes[scope] = {key: at for key, at in entries.items() if at > oldest}
 
     def has_new_author(self, update: Update, change: FindingChange) -> bool:
-        """Return whether any writer of a change is new."""
+        """Return whether any principal that made a change is not yet known for its scope and severity."""
         entries = self._scopes.get(_get_scope(update, change.level), {})
         return any(_build_key(change.level, identity) not in entries for identity in change.author_keys)
 
     def may_be_known(self, update: Update, change: FindingChange) -> bool:
-        """Return whether a pending author can turn out to be known."""
+        """Return whether a change that CloudTrail has not fully attributed may yet prove to be a repeat.
+
+        If not, the change will alert whatever CloudTrail shows later, so waiting would gain nothing.
+        """
         if not change.may_have_bystander:
             return not self.has_new_author(update, change)
         entries = self._scopes.get(_get_scope(update, change.level), {})
@@ -65,12 +76,13 @@ class KnownAuthors:
         return bool(keys - {_build_pending_key(update, change)})
 
     def record(self, alerted: Iterable[Update], others: Iterable[Update]) -> None:
-        """Apply the changes of recorded updates, in the order in which scans saw them.
+        """Learn and forget roles from the changes of a delivery, in the order in which scans saw them.
 
         Args:
-            alerted: The updates of delivered alerts. The tools that set their values become known.
-            others: Those that had no alert now. Their authors only stay known, unless an earlier alert was
-                sent without waiting for them.
+            alerted: The updates whose alert was delivered. The automated roles that set their values become
+                known.
+            others: The updates that had no alert in this delivery. They only renew roles that are already
+                known, except where a change alerted earlier, before CloudTrail had shown its role.
         """
         steps = [(update, change, True) for update, _, change in _iter_changes(alerted)]
         for update, changes, change in _iter_changes(others):
@@ -84,7 +96,7 @@ class KnownAuthors:
                 self._remember(update, change, was_alerted=was_alerted)
 
     def to_dict(self, levels: Collection[SeverityLevel]) -> dict[str, dict[str, datetime]]:
-        """Return the stored form of the authors that are known at these severities."""
+        """Return the value for `SentLog.known_authors`: the newest `MAX_ENTRIES` at these severities."""
         scopes = _select_levels(self._scopes, levels)
         entries = ((at, scope, key) for scope, own in scopes.items() for key, at in own.items())
         stored: dict[str, dict[str, datetime]] = {}
@@ -99,16 +111,19 @@ class KnownAuthors:
         if change.is_pending and not (change.author_keys or change.is_by_service or change.predates_scans):
             keys = [pending_key]
         elif entries.get(pending_key) == change.seen_at:
-            del entries[pending_key]  # The author is named now, and may be no tool.
+            del entries[pending_key]  # CloudTrail has now named the author, who may be a person.
 
         for key in keys:
-            # An undo makes no tool known. For example, a cleanup job removes a tag. If it later adds one,
+            # An undo makes no role known. For example, a cleanup job removes a tag. If it later adds one,
             # that must alert.
             if key in entries or (was_alerted and not change.is_closure):
                 entries[key] = max(entries.get(key, change.seen_at), change.seen_at)
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
-        """Forget all other authors at each severity, unless they have edited since the change."""
+        """Forget the known roles for a finding's scopes, so that their next edit alerts again.
+
+        The roles that made this change are kept, and so are those that have edited since.
+        """
         own = tuple(map(compute_id, change.remembered_roles))
         for scope in {_get_scope(update, level) for level in SeverityLevel}:
             entries = self._scopes.get(scope, {})
@@ -118,9 +133,10 @@ class KnownAuthors:
 
 
 def add_shared_authors(own: SentLog, shared: SentLog) -> SentLog:
-    """Return a listed stack's log with the authors below high from its account's.
+    """Return a listed stack's log, plus the roles that its account knows for medium and low edits.
 
-    Any other entry there is ignored, so that no other stack's scanner can defer a high alert.
+    The scanners of other stacks can write the account's object (`shared`). Its entries for higher severities
+    are therefore ignored, so that a compromised scanner cannot move this stack's high alerts to the digest.
     """
     scopes = _select_levels(shared.known_authors, SHARED_LEVELS)
     for scope, entries in _select_levels(own.known_authors, OWN_LEVELS).items():
@@ -141,12 +157,12 @@ def _get_scope(update: Update, level: SeverityLevel) -> str:
     changes = update.changes
     if changes is None or level not in SHARED_LEVELS:
         return update.id
-    # The topic of a tag has no resource type, because one job tags resources of every type.
+    # The category of a tag has no resource type, because one job tags resources of every type.
     return compute_id(update.owner, format_category(changes.resource_type, changes.path), changes.path)
 
 
 def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingChanges, FindingChange]]:
-    """Yield the changes for the topic. Chat repeats them, and must not make an author look known."""
+    """Yield the changes for the alerts topic. Chat has copies of them, which must not count again."""
     for update in updates:
         if update.changes and update.route is Route.TOPIC:
             for change in update.changes.items:

@@ -1,4 +1,9 @@
-"""The result of a delivery, and the log of its errors."""
+"""What a delivery reports back to the Lambda function that started it: what was sent, and what failed.
+
+A delivery continues after an error, so it collects errors instead of raising them. For example, publishing
+the alert about the stack Shop fails, and 40 other alerts succeed. The outcome lists Shop as `unsent` and has
+the redacted error, so the caller can fail its invocation afterwards.
+"""
 
 from __future__ import annotations
 
@@ -22,17 +27,19 @@ log = logging.getLogger(__name__)
 
 @dataclass(slots=True, kw_only=True)
 class DeliveryOutcome(Generic[F]):
-    """What a delivery did. What was not sent or not recorded stays due.
+    """What a delivery sent, delayed and failed to do. A later delivery retries whatever was not recorded.
 
     Attributes:
-        sender_facts: The facts of the fleet, listed stack, account or rule file afterwards.
-        sent: The messages that subscribers received, apart from those for chat.
-        held: The updates that wait.
-        unsent: The stacks that have an update that could not be sent or recorded, apart from those for chat.
-        unsaved_incidents: The open incidents that the stored `sender_facts` may lack, by name.
-        errors: Redacted messages.
-        unreported_errors: Those `errors` that no other alert or alarm reports.
-        lacks_subscriber: An owner's or the shared topic has no confirmed subscriber.
+        sender_facts: The stored object of the fleet, listed stack, account or rule file, after the delivery.
+        sent: The alerts and pager messages that were published. Chat messages are not included.
+        held: The updates that were delayed until a later delivery.
+        unsent: The stacks with an update that could not be published, queued or recorded. A failure to
+            publish to chat does not count.
+        unsaved_incidents: The open pager incidents that could not be written to `sender_facts` in S3, by
+            name. The caller can keep them elsewhere, so that they are still closed later.
+        errors: The redacted messages of all errors.
+        unreported_errors: Those `errors` that no alert or alarm will report, so the caller has to.
+        lacks_subscriber: An owner's or the shared SNS topic has no confirmed subscriber.
     """
 
     sender_facts: StoredFacts[F]
@@ -55,7 +62,10 @@ class ErrorLog:
     lacks_subscriber: bool = False
 
     def add_publish_error(self, error: Exception) -> None:
-        """Log why a message or the end of an incident was not published."""
+        """Log a failure to publish or queue. A missing subscriber sets `lacks_subscriber`.
+
+        Any other failure is added to `unreported_errors`.
+        """
         if isinstance(error, NoSubscriber):
             self.add(error)
             self.lacks_subscriber = True
@@ -63,7 +73,7 @@ class ErrorLog:
             self.add_unreported(error)
 
     def add_unreported(self, error: Exception) -> None:
-        """Log an error that no other alert or alarm reports."""
+        """Log an error, and add it to `unreported_errors` because no alert or alarm will report it."""
         text = self.add(error)
         self.unreported_errors.append(text)
 

@@ -1,4 +1,9 @@
-"""Publishes the urgent messages, chat messages and alerts of one delivery to SNS. It stores nothing."""
+"""Publishes the messages of one delivery to SNS, and reports which succeeded. It stores nothing.
+
+One failure must not cost the other alerts, so each message is rendered and published separately, and errors
+are collected. For example, the pager message about an open port goes out first. Then the chat message fails,
+and the email is still sent. `saving.py` records only the two that succeeded, so chat is retried later.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +26,13 @@ from driftwarden.notifications.recording import record_cleared_members
 
 @dataclass(frozen=True, slots=True)
 class ChatResult:
-    """What was posted to chat.
+    """What happened to the chat messages of one delivery.
 
     Attributes:
-        messages: Those that count as sent, even if no channel uses the topic.
-        is_in_use: There is a chat topic, and no message has found it unused.
-        error: Why the last failed message was not published, or "".
+        messages: The messages to record as sent. If no channel subscribes to the chat SNS topic, they count
+            as sent too, so that they are not retried forever.
+        is_in_use: A chat SNS topic is configured, and this delivery has not found it without a channel.
+        error: The redacted error of the last message that failed, or "".
     """
 
     messages: list[Message]
@@ -41,11 +47,12 @@ class ChatResult:
 
 @dataclass(frozen=True, slots=True)
 class Published:
-    """What a delivery has published.
+    """The messages of one delivery that were published to SNS.
 
     Attributes:
-        messages: The urgent messages and the alerts.
-        received_incidents: The incidents whose message reached a confirmed subscriber, by name.
+        messages: The pager messages and the alerts. Chat messages are in `chat`.
+        received_incidents: By name, the pager incidents whose message was published while the pager's SNS
+            topic had a confirmed subscriber.
     """
 
     messages: list[Message]
@@ -55,7 +62,7 @@ class Published:
 
 @dataclass(frozen=True, slots=True)
 class Publisher:
-    """Publishes messages. Every error goes to `errors`, so that one stack cannot stop the others' alerts."""
+    """Renders and publishes messages. Errors are collected in `errors`, so that one cannot stop the rest."""
 
     context: SenderContext
     sender_facts: Facts
@@ -63,7 +70,7 @@ class Publisher:
     errors: ErrorLog
 
     def publish(self, messages: Sequence[Message]) -> Published:
-        """Publish the urgent messages, then the chat messages, and then the alerts."""
+        """Publish the pager messages, then the chat messages, and then the alerts. Return what succeeded."""
         by_route = group_by(messages, lambda message: message.route)
         sent = []
         received_incidents = {}
@@ -92,15 +99,16 @@ class Publisher:
         opened: Mapping[str, Incident],
         stacks: Collection[StackId],
     ) -> dict[str, list[IncidentMember]]:
-        """Publish the end of each incident that has no member left.
+        """Tell the pager to close each incident that no finding, problem or notice keeps open any more.
 
         Args:
-            cleared_members: The members that have ended, by the name of their incident.
-            opened: The incidents of this delivery's urgent messages, which can add members.
+            cleared_members: By incident name, the members that no longer keep that incident open.
+            opened: The incidents of this delivery's pager messages, which can add members.
             stacks: The stacks of this delivery. Their finding histories show why an incident closes.
 
         Returns:
-            `cleared_members` without the incidents whose end could not be published, so that it stays due.
+            The part of `cleared_members` that may now be removed from the stored incidents. An incident whose
+                closing message failed is left out, so that the next delivery retries it.
         """
         facts = self.sender_facts.add_incidents(opened)
         still_open = record_cleared_members(facts, cleared_members).sent.incidents
@@ -115,7 +123,7 @@ class Publisher:
         return removable
 
     def _publish_urgent(self, message: Message) -> bool:
-        """Publish an urgent message, and return whether its topic has a confirmed subscriber."""
+        """Publish a pager message, and return whether the pager's SNS topic has a confirmed subscriber."""
         # Imported lazily, here and below: most scans send no alert.
         from driftwarden.notifications.alert.alarm import Alarm
         from driftwarden.notifications.alert.build import build_alert_document
@@ -153,12 +161,12 @@ class Publisher:
         try:
             publish_alert(context.clients, topic, render_alert(document), message.owner, context.owner_prefix)
         except NoSubscriber:
-            # A team may use only chat, so the topic needs no subscriber while chat works.
+            # A team may use only chat, so the alerts topic needs no subscriber while chat works.
             if not chat.is_in_use or chat.error:
                 raise
 
     def _post_all_to_chat(self, messages: Sequence[Message]) -> ChatResult:
-        """Publish to chat. A failure does not fail the delivery, because it becomes a problem that alerts."""
+        """Publish to chat. A failure does not fail the delivery, because a separate alert will report it."""
         sent = []
         is_in_use = Route.CHAT in self.context.topics
         last_error = ""
@@ -172,7 +180,7 @@ class Publisher:
         return ChatResult(sent, is_in_use, last_error)
 
     def _post_to_chat(self, message: Message) -> bool:
-        """Return False if no channel uses the chat topic."""
+        """Publish one chat message. Return False if no channel subscribes to the chat SNS topic."""
         from driftwarden.notifications.alert.build import build_alert_document
         from driftwarden.notifications.sinks.chat import build_chat_message
         from driftwarden.notifications.sinks.sns import publish_to_chat

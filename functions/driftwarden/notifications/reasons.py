@@ -1,4 +1,10 @@
-"""Puts the decisions of the alert policy into words."""
+"""Answers "why did I get no alert?" for `driftwarden explain`.
+
+An alert can be missing for many reasons: it was deduplicated, delayed, moved to the digest or not delivered.
+This module combines what was recorded about each finding with a dry run of the alert policy (`decide`), and
+puts the result into sentences. For example, a queue timeout that a scheduled job keeps changing gets "Its
+last change needed no alert, and was queued for the digest at ...", followed by the reason.
+"""
 
 from __future__ import annotations
 
@@ -41,13 +47,13 @@ _DIGEST_REASONS: Final[dict[str, str]] = {
 def explain_alerts(
     history: FindingHistory, sent: SentLog, situation: Situation, *, has_publish_failed: bool = False
 ) -> list[tuple[TrackedFinding, str]]:
-    """Return the open, suppressed and recently ended findings, each with why it did or did not alert.
+    """Return each open, suppressed or recently closed finding, with sentences on why it did or did not alert.
 
     Args:
         history: The stack's finding history.
-        sent: What its fleet has sent, or the stack itself if it is listed.
-        situation: What the sender would get now.
-        has_publish_failed: The last delivery could not send the stack's alerts.
+        sent: The record of sent alerts of the stack's fleet, or of the stack itself if it is in no fleet.
+        situation: The time and settings that a delivery would use now.
+        has_publish_failed: The last delivery could not publish the stack's alerts.
     """
     updates = [u for u in list_updates(history, situation.now) if u.route is Route.TOPIC]
     decision = decide(updates, sent, situation)

@@ -1,7 +1,8 @@
-"""Records the last alert about each finding, problem and notice, without I/O.
+"""Computes the record of what was sent, which is what deduplicates the next delivery. `saving.py` stores it.
 
-Each route has its own last alerts. For example, a notice that reached the topic while chat failed stays
-pending, and is then due only for chat.
+Each route (destination) has its own record of the last alert about each finding, problem and notice. For
+example, a notice about a changed rule file reaches the alerts topic while chat is down. The notice stays
+stored, and the next delivery sends it only to chat. Once every route has it, the notice is deleted.
 """
 
 from __future__ import annotations
@@ -23,16 +24,19 @@ F = TypeVar("F", bound=Facts)
 def record_updates(
     facts: F, sent: Sequence[tuple[Update, str]], unsent_ids: Collection[str], *, has_chat: bool = False
 ) -> F:
-    """Return the facts with sent updates, and without the notices and ended problems that all routes have.
+    """Return a stored object with its sent updates recorded, so that they are not sent again.
+
+    Notices and cleared problems that every route has received are removed from the object.
 
     Args:
-        facts: As they are stored now. A scan or another sender may have changed them.
-        sent: Their updates, each with the grouping of its message.
-        unsent_ids: The ids of their updates that a route still lacks.
-        has_chat: Chat is in use. Otherwise it counts as having what the topic has.
+        facts: The object as it is stored now. A scan or another delivery may have changed it meanwhile.
+        sent: The updates to record, each with its `SentAlert.grouping`.
+        unsent_ids: The ids of the updates that at least one route has not received.
+        has_chat: Chat is in use. Otherwise no separate record is kept for chat.
     """
     last_alerts = {route: dict(get_sent_alerts(facts.sent, route)) for route in Route}
-    # An older revision replaces a newer one: its message may have arrived last, so the newer is repeated.
+    # This may overwrite a newer revision that a concurrent delivery recorded. That is intended: our older
+    # message may have arrived last, so the newer revision must be sent again.
     for update, grouping in sorted(sent, key=_get_order):
         alerts = last_alerts[update.route]
         alert = replace(update.sent_alert, grouping=grouping)
@@ -51,7 +55,7 @@ def record_updates(
     for route, alerts in last_alerts.items():
         last_alerts[route] = {key: alert for key, alert in alerts.items() if key in ids}
 
-    chat = None  # Chat's alerts are stored only while they differ from the topic's.
+    chat = None  # Chat's alerts are stored only while they differ from the alerts topic's.
     if has_chat and last_alerts[Route.CHAT] != last_alerts[Route.TOPIC]:
         chat = last_alerts[Route.CHAT]
     return facts.model_copy(
@@ -66,14 +70,18 @@ def record_updates(
 
 
 def _is_same_outage(previous: SentAlert | None, alert: SentAlert) -> bool:
-    """Each delivery finds a stack's fault again. A new time alone would make a fleet rewrite its history."""
+    """Return whether a record only repeats, with a newer time, that an outage alert covers this stack.
+
+    Every delivery during the outage produces such a record. Storing it would rewrite the finding history of
+    each affected stack every time.
+    """
     if previous is None or alert.grouping != Silence.ACCOUNT_PROBLEM:
         return False
     return previous == replace(alert, at=previous.at)
 
 
 def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[str]) -> dict[str, int]:
-    """Return the revision of each end or notice that all routes now have, by id."""
+    """Return the revision of each closure, cleared problem or notice that all routes now have, by id."""
     finished = {}
     for update, _ in sent:
         if not update.sent_alert.is_open and update.id not in unsent_ids:
@@ -82,18 +90,22 @@ def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[s
 
 
 def _get_order(entry: tuple[Update, str]) -> tuple[int, datetime]:
-    """A revision has a later alert if its finding's id has changed."""
+    """Sort by revision and then by time, because a revision is sent again if its finding's id changes."""
     update, _ = entry
     return update.sent_alert.revision, update.sent_alert.at
 
 
 def _is_recovery_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
-    """Return whether all routes have the end of a problem, and it has not returned since."""
+    """Return whether every route knows that a problem has cleared, and it has not returned since."""
     return bool(problem.ended_at) and finished.get(problem.key) == problem.revision
 
 
 def record_cleared_members(facts: F, cleared: Mapping[str, Sequence[IncidentMember]]) -> F:
-    """Return the facts without these members of their incidents, and without the incidents that have none."""
+    """Return a stored object without these members of its pager incidents, which are given by name.
+
+    A member is a finding, problem or notice that keeps an incident open. An incident that has no member left
+    is removed.
+    """
     incidents = {}
     for name, incident in facts.sent.incidents.items():
         keys = {(member.stack, member.id) for member in cleared.get(name, ())}

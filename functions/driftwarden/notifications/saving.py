@@ -1,9 +1,11 @@
-"""Saves what a delivery has sent. If one object cannot be written, the others still are.
+"""Writes to S3 what a delivery has sent, so that the next delivery does not send it again.
 
-A fleet saves the alerts about each stack in that stack's history, and everything else with its own facts.
+For example, a fleet sends one alert about 200 stacks. That is recorded in each of the 200 finding histories.
+If one write fails, the other 199 still happen, and only that stack's alert is repeated. What concerns the
+whole fleet, such as its pager incidents, is written to the fleet's own object.
 
-The sender also records what limits its later messages: which causes were just sent, and which authors are
-known.
+The delivery also stores what limits later alerts: when each kind of change was last sent (for the rate limits
+in `holds.py`), and which automated roles have alerted (`known_authors.py`).
 """
 
 from __future__ import annotations
@@ -42,11 +44,12 @@ CHAT: Final = "chat"
 
 @dataclass(slots=True)
 class _FactUpdates:
-    """What a delivery did with the updates of one stored object.
+    """Which updates of one stored object a delivery has handled, and which it has not.
 
     Attributes:
-        sent: Each with the grouping of its message, or the reason why it had none.
-        unsent: Those that failed or are held.
+        sent: The handled updates, each with its `SentAlert.grouping`. They include those that needed no
+            message or were queued for the digest.
+        unsent: The updates that failed or are delayed.
     """
 
     sent: list[tuple[Update, str]] = field(default_factory=list)
@@ -58,7 +61,11 @@ class _FactUpdates:
         self.sent = [(update, grouping) for update, grouping in self.sent if update.id not in ids]
 
     def apply(self, facts: F, *, has_chat: bool) -> F:
-        """Record what was sent, except a later revision of a finding whose earlier value is still due."""
+        """Return the object with the handled updates recorded.
+
+        A finding is skipped while an earlier value of it is still unsent. Recording the later revision would
+        mark that value as handled too, and it would never be reported.
+        """
         blocked = set()
         for update in self.unsent:
             # A waiting update must not block its own earlier part (see `TimingClassifier.split_decided`).
@@ -71,7 +78,10 @@ class _FactUpdates:
 
 
 class DeliverySaver(Generic[F]):
-    """Saves the updates that were published, or that needed no message."""
+    """Records in S3 the updates that a delivery published, queued for the digest or suppressed.
+
+    A failed write is added to `errors` instead of being raised, so that the other objects are still written.
+    """
 
     def __init__(
         self,
@@ -92,7 +102,7 @@ class DeliverySaver(Generic[F]):
         self._own_updates, self._updates_by_stack = _group_by_stack(sender, decision, sent, self._failed)
 
     def list_unpublished_stacks(self) -> set[StackId]:
-        """Return the stacks that have an alert or an urgent message that could not be published."""
+        """Return the stacks with an alert or a pager message that could not be published. Chat is ignored."""
         stacks: set[StackId] = set()
         for message in self._failed:
             if message.route is not Route.CHAT:
@@ -100,9 +110,10 @@ class DeliverySaver(Generic[F]):
         return stacks
 
     def save_shared_authors(self, account: StoredFacts[AccountFacts], now: datetime) -> None:
-        """Update the authors that a listed stack shares. Call it before `save_sender_facts`.
+        """Store in the account's object which automated roles have alerted for medium and low edits.
 
-        If that fails, a change that resets authors is not recorded, so the next delivery repeats it.
+        Call it before `save_sender_facts`. If the write fails, changes that make roles unknown again (such as
+        a revert) are left unrecorded. The next delivery then retries them, so the roles do not stay known.
         """
         updates = [update for update, _ in self._own_updates.sent if update.changes]
         if not updates:
@@ -121,9 +132,10 @@ class DeliverySaver(Generic[F]):
     def save_histories(
         self, context: SenderContext, unsaved_incidents: Mapping[str, Incident]
     ) -> set[StackId]:
-        """Update the histories of a fleet's stacks, and return the stacks for which that failed.
+        """Record the alerts in the finding history of each stack of a fleet. Return the stacks that failed.
 
-        Each history also keeps its part of the incidents that the fleet could not save with its own facts.
+        `unsaved_incidents` are pager incidents that could not be written to the fleet's own object. Each
+        history keeps its stack's part of them, so that they can still be closed later.
         """
         has_chat = self._published.chat.is_in_use
         unsaved_stacks = set()
@@ -147,7 +159,12 @@ class DeliverySaver(Generic[F]):
         cleared_members: Mapping[str, list[IncidentMember]],
         now: datetime,
     ) -> StoredFacts[F]:
-        """Update the sender's own facts and its incidents, and release them for other senders."""
+        """Write the object of the fleet, listed stack, account or rule file, and release its lock.
+
+        The write records its own alerts, its pager incidents, the known automated roles, the rate limits and
+        any chat failure. Returns the object as it is stored afterwards, which is unchanged if the write
+        failed.
+        """
         stored = self._sender_facts
         chat = self._published.chat
         if not stored.is_saved:
@@ -179,7 +196,7 @@ class DeliverySaver(Generic[F]):
 def _group_by_stack(
     sender: SenderKind, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
 ) -> tuple[_FactUpdates, dict[StackId, _FactUpdates]]:
-    """Return the updates of the sender's own facts, and those of each stack of a fleet."""
+    """Split the updates by where they are recorded: the sender's own object, or a fleet stack's history."""
     own = _FactUpdates()
     by_stack: dict[StackId, _FactUpdates] = defaultdict(_FactUpdates)
 
@@ -217,11 +234,11 @@ def _resets_authors(update: Update) -> bool:
 
 
 def record_messages(sent: SentLog, messages: Sequence[Message], now: datetime) -> SentLog:
-    """Return a sender's log with the times that space out later messages.
+    """Return the log with the send times that the rate limits in `holds.py` need. Expired times are dropped.
 
     Args:
-        sent: What it had sent before.
-        messages: Those that were received outside chat. Chat repeats them, and must not hold an update.
+        sent: The log before this delivery.
+        messages: The published alerts and pager messages. Chat only repeats those, so it does not count.
         now: Current time.
     """
     updates = [update for message in messages for update in message.updates]
@@ -242,16 +259,16 @@ def record_authors(
     now: datetime,
     levels: Collection[SeverityLevel],
 ) -> SentLog:
-    """Return a log with the authors that are known after a delivery.
+    """Return the log with its known authors updated: the automated roles whose repeats go to the digest.
 
     Args:
-        sent: The log before it.
-        messages: Those that were received.
+        sent: The log before this delivery.
+        messages: The published alerts and pager messages.
         silent: The updates that needed no message, or were queued for the digest.
         now: Current time.
-        levels: The severities whose authors this log keeps.
+        levels: The severities for which this log stores known authors. Entries for others are dropped.
     """
-    # The inventory is about old edits, so it teaches no authors.
+    # The summary of a fleet's first scans lists old edits. A role's next edit should still alert.
     alerts = [message for message in messages if message.grouping != "inventory"]
     authors = KnownAuthors(sent.known_authors, now)
     authors.record((update for message in alerts for update in message.updates), silent)

@@ -1,4 +1,12 @@
-"""The time and the settings with which a delivery decides which alerts are due."""
+"""The circumstances of a delivery: who is sending, when, and with which settings.
+
+The same change is handled differently depending on them. For example, a job changes a queue's timeout again.
+After a scheduled scan that goes to the digest, but if Alice started the scan manually, it alerts at once. The
+caller collects such inputs in a `Situation`, so that `decide` in `policy.py` needs no I/O.
+
+A *listed stack* is named in the configuration, and sends its own alerts. A *fleet* is a set of stacks that
+Driftwarden discovers, and sends for all of them, mainly after each *run* (a scheduled pass over its stacks).
+"""
 
 from __future__ import annotations
 
@@ -14,22 +22,25 @@ from driftwarden.notifications.causes import Route, Update
 
 
 class SenderKind(Enum):
-    """Whose facts a delivery sends, and where it stores what it has sent."""
+    """Whose findings, problems and notices a delivery sends. That decides where it records what it sent."""
 
     LISTED_STACK = auto()
-    """One stack's history. A fleet's scanner also sends this way if it could not store the history."""
+    """One stack that the configuration names, or a fleet's stack whose history could not be stored."""
     FLEET = auto()
-    """A fleet's own facts, and the histories of its stacks."""
+    """All discovered stacks of a fleet, and the fleet's own problems and notices."""
     SHARED_FACTS = auto()
-    """The facts of a rule file or an account, which many scanners share."""
+    """The problems and notices of a rule file or an account, which many scanners share."""
 
 
 class LoadedFacts(NamedTuple):
-    """The stored objects whose facts are all among a delivery's updates. Only their incidents can end.
+    """The stored objects that a delivery has read in full.
+
+    A pager incident closes when its findings are no longer among the urgent updates. That conclusion is safe
+    only for these objects, because the findings of any other object are missing anyway.
 
     Attributes:
-        stacks: The stacks whose histories are among them.
-        has_own: So are the sender's facts that belong to no stack, such as a fleet's denied region.
+        stacks: The stacks whose finding histories were read.
+        has_own: The problems and notices that belong to no stack were read, such as a fleet's denied region.
     """
 
     stacks: Collection[StackId] = ()
@@ -44,23 +55,32 @@ class LoadedFacts(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """What `decide` needs besides the updates. Start with one of the three class methods.
+    """The time, settings and scan context with which `decide` judges the updates of one delivery.
+
+    Create it with one of the three class methods.
 
     Attributes:
         now: Current time.
-        fleet: The name of a fleet that sends.
-        is_run: All stacks were considered. False after an event, which concerns only some.
-        routes: The routes that exist.
-        settings: Those of the rule file.
-        initial_stacks: The stacks whose first findings belong in an inventory.
-        watched_stacks: All stacks of the fleet, which an inventory counts.
-        short_lived: The deleted stacks that appeared after the first run, and lived under a week.
+        fleet: The fleet's name, if a fleet is sending.
+        is_run: True after a fleet's scheduled run, or a full scan of a listed stack. False after a scan of
+            only some stacks or resources, as for a change event.
+        routes: The destinations that are configured.
+        settings: The alert settings in the rule file.
+        initial_stacks: The stacks whose first findings go into the one summary of a fleet's first scans (the
+            inventory), instead of separate alerts.
+        watched_stacks: All stacks of the fleet, which that summary counts.
+        short_lived: The deleted stacks that appeared after the fleet's first run and existed for less than a
+            week, such as previews of pull requests. Their deletion normally goes to the digest.
         manual_stacks: The stacks whose scan a person started. Their changes are sent at once.
-        outage_stacks: The stacks whose shared faults a stored outage announces, so that they need no alert.
-        scan_result: Is sent if the topic gets nothing else (see `describe_scan_result`).
-        is_saved: False if the facts could not be stored.
+        outage_stacks: The stacks that the alert about their account's outage covers, so that they need no
+            separate alert about the same fault.
+        scan_result: A fallback for `every_scan`, sent if the alerts topic gets no other message (see
+            `describe_scan_result`).
+        is_saved: False if the findings could not be stored in S3. Closures then wait, and other changes skip
+            the digest.
         run_started: When a fleet's run started, if that is earlier than `now`.
-        retries_urgent: An urgent message is pending, and the urgent topic now has a confirmed subscriber.
+        retries_urgent: An earlier pager message reached nobody, and the pager's SNS topic now has a confirmed
+            subscriber.
     """
 
     sender: SenderKind
@@ -92,7 +112,7 @@ class Situation:
 
     @classmethod
     def for_shared_facts(cls, now: datetime, *, is_run: bool) -> Self:
-        """Return the situation for the facts of a rule file or an account."""
+        """Return the situation for sending the problems and notices of a rule file or an account."""
         return cls(sender=SenderKind.SHARED_FACTS, now=now, is_run=is_run, loaded=LoadedFacts(has_own=True))
 
     @property
@@ -101,14 +121,20 @@ class Situation:
         return self.sender is SenderKind.FLEET and not self.is_run
 
     def alerts_every_scan(self, update: Update) -> bool:
-        """Return whether the rule file sets `every_scan`, and that applies to an update."""
+        """Return whether the `every_scan` setting, which alerts after each scan, applies to an update.
+
+        It never covers findings below critical about resources that no stack declares.
+        """
         return self.settings.every_scan and not update.is_minor_unmanaged
 
     def is_repeated(self, update: Update) -> bool:
-        """Return whether `every_scan` repeats an unchanged update."""
+        """Return whether `every_scan` sends a reminder about an unchanged update.
+
+        Findings that were only listed in the summary of a fleet's first scans get no reminders.
+        """
         return self.alerts_every_scan(update) and update.sent_alert.grouping != "inventory"
 
     def is_in_inventory(self, update: Update) -> bool:
-        """Return whether an update belongs in the one message about a fleet's first scans."""
+        """Return whether an update goes into the inventory, the one summary of a fleet's first scans."""
         is_first_result = update.is_from_first_scan or update.change == "notice"
         return update.stack in self.initial_stacks and is_first_result and update.cause.kind != "destroyed"

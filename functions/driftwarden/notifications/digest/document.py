@@ -1,4 +1,10 @@
-"""Describes a digest as an `AlertDocument`."""
+"""Turns the lines of a digest into the `AlertDocument` from which the email and chat message are rendered.
+
+A digest can have thousands of lines, but an SNS message has a size limit, and many readers see only the
+subject. So this module cuts each section until the message fits, and names the most important line or problem
+in the subject. For example, a new critical finding and 300 tag changes give the subject `CRITICAL [digest]
+Driftwarden: port 22 is open to the internet (Group in Shop)`.
+"""
 
 from __future__ import annotations
 
@@ -35,16 +41,19 @@ _MAX_UNREADABLE: Final = 3
 
 @dataclass(frozen=True, kw_only=True)
 class DigestMessage:
-    """One day's digest for one recipient.
+    """One day's digest for one recipient: chat, an owner's SNS topic, or the shared SNS topic.
 
     Attributes:
-        lines: The result of `Digest.select_lines`.
-        problems: The result of `Digest.select_problems`.
-        is_weekly: It lists the findings that are still open. On other days it counts the critical ones.
-        labels: How the lines name each stack (see `label_stacks`).
-        unreadable: A sentence about each object that could not be read.
-        has_drift: Whether any of the recipient's findings is open, even if no line has it.
-        page: Where its HTML page is stored.
+        deployment: The name of the Driftwarden deployment.
+        owner: The team whose SNS topic gets it, or "".
+        lines: The changes and open findings to report, from `Digest.select_lines`.
+        problems: The scanning and delivery problems to report, from `Digest.select_problems`.
+        is_weekly: The digest lists all open findings. On other days, it lists only new critical ones, and
+            counts the older critical ones.
+        labels: The name to show for each stack (see `label_stacks`).
+        unreadable: A sentence about each S3 object that could not be read.
+        has_drift: Whether any of the recipient's findings is open, even if today's digest does not list it.
+        page: Where the HTML page with the whole digest is stored.
     """
 
     deployment: str
@@ -58,7 +67,7 @@ class DigestMessage:
     page: ReportLocation
 
     def build_document(self) -> AlertDocument:
-        """Describe the digest with as many lines as fit in an SNS message."""
+        """Return the digest as an `AlertDocument`, with each section shortened until it fits into SNS."""
         for limit in _LINE_LIMITS:
             document = self._build_document(limit)
             if render_alert(document).size <= MAX_BYTES:
@@ -125,7 +134,10 @@ class DigestMessage:
     def _find_leading_problem(
         self, lines: Sequence[Line], severity: SeverityLevel | None
     ) -> ProblemGroup | None:
-        """Return the problem that the subject names. `severity` is that of the first line, if it has one."""
+        """Return the problem that the subject names, or None if no problem outranks the leading line.
+
+        `lines` has that line, if there is one, and `severity` is the severity that it would give the subject.
+        """
         if not self.problems:
             return None
         first = self.problems[0]
@@ -161,7 +173,11 @@ class DigestMessage:
     def _list_headlines(
         self, lines: Sequence[AlertDigestLine], problem: ProblemGroup | None
     ) -> list[Headline]:
-        """List the ways to name the problem or else the first line, and to count the critical findings."""
+        """List candidate headlines for the subject, from the most detailed to the shortest.
+
+        Each names the problem or else the first line. The longer ones add where it is, and how many critical
+        findings are open.
+        """
         text = "no changes"
         places = [""]
         named = 0
@@ -185,14 +201,18 @@ class DigestMessage:
     def _format_subject(
         self, severity: SeverityLevel | None, headlines: Sequence[Headline]
     ) -> tuple[str, str]:
-        """Return the subject with the first headline whose place and count fit, and the first one's text."""
+        """Return the subject with the first headline that fits, and the text of the fullest headline."""
         start = (severity or "info", "digest", self.owner or self.deployment)
         fitting = next((item for item in headlines if fits_in_subject(*start, item)), headlines[-1])
         return format_subject(*start, fitting), headlines[0].format()
 
 
 def _rank_for_subject(line: Line) -> tuple[bool, bool, int]:
-    """Put the most severe line that a subject may rate first. Known tools' repeats follow other edits."""
+    """Return a sort key whose smallest line is the one that the subject names.
+
+    Lines that are still open or were critical come first. Then other edits precede the repeats of automated
+    roles, and then severity decides.
+    """
     rank = line.leading_entry.level.rank if line.is_rated else 0
     return not line.is_rated, line.is_routine, rank
 
@@ -252,7 +272,11 @@ def _format_stacks(stacks: Sequence[StackId], labels: Mapping[StackId, str]) -> 
 
 
 def _summarize_line(line: AlertDigestLine) -> str:
-    """Only a finding's sentence is quoted. Whoever edits or accepts chooses the names and the reasons."""
+    """Return the words about a line in the subject.
+
+    They quote only Driftwarden's own sentence about the finding. Principals' names and the reasons for
+    acceptances are left out, because an attacker can choose those.
+    """
     if "stackDeleted" in line.counts:
         return f"{format_count(line.stack_count, 'short-lived stack')} deleted"
     if line.section == "authors" and line.is_open and not line.title:

@@ -1,7 +1,9 @@
-"""What each recipient of the digest has received.
+"""Tracks in S3 what each recipient (an SNS topic, or chat) has received, so that it gets one digest a day.
 
-A recipient's day is claimed before its digest is published, and its changes are recorded afterwards. A crash
-between the two therefore causes no second digest that day, and the next day's has those changes.
+The digest function can be retried, or run twice at once. So it first claims the recipient's day with a
+conditional write, then publishes, and then records which changes it sent. For example, it crashes on Monday
+just after publishing. The retry finds Monday claimed and sends nothing. Monday's changes were not recorded,
+so Tuesday's digest has them again, and none is lost.
 """
 
 from collections.abc import Callable, Collection
@@ -19,16 +21,20 @@ from driftwarden.storage.keys import DIGEST_STATE_KEY
 from driftwarden.storage.s3 import ReportBucket
 
 MAX_DIGEST_INTERVAL: Final = timedelta(hours=30)
-"""A day, with a margin for the flexible window, retries and the end of daylight saving time."""
+"""The longest normal time between two runs of the digest function.
+
+It is a day, plus a margin for the schedule's flexible window, retries and the end of daylight saving time.
+"""
 _MAX_ATTEMPTS: Final = 5
 _WEEK: Final = timedelta(days=7)
 _Day = Annotated[str, AfterValidator(lambda text: date.fromisoformat(text).isoformat())]
 
 
 class BatchPart(NamedTuple):
-    """One owner's changes in one object of the queue.
+    """The changes for one owner (team) in one S3 object of the digest's queue.
 
-    A recipient that has one part may still need another, for example after an owner's topic was removed.
+    Receipt is tracked per part and not per object, because a recipient can later need another part of the
+    same object. For example, an owner's SNS topic is removed, and its changes now go to the shared SNS topic.
     """
 
     batch_id: str
@@ -36,18 +42,19 @@ class BatchPart(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The stored form."""
+        """The text that identifies this part in `RecipientLog.batches`."""
         return f"{self.batch_id} {self.owner}".removesuffix(" ")
 
 
 class RecipientLog(LenientModel):
-    """The deliveries to one topic, or to chat.
+    """What one recipient of the digest, an SNS topic or chat, has received.
 
     Attributes:
-        claimed_on: The last day on which a digest may have been published.
-        claimed_by: Identifies the invocation that claimed that day.
-        batches: The names of the parts of the queue that it has received (see `BatchPart`).
-        critical_values: The open critical findings of its last digest (see `hash_value`).
+        claimed_on: The last day, as `YYYY-MM-DD`, on which a digest may have been published to it.
+        claimed_by: A random id of the Lambda invocation that claimed that day.
+        batches: The parts of the digest's queue that it has received (see `BatchPart`).
+        critical_values: Hashes of the critical findings that were open at its last digest (see `hash_value`),
+            so that the next digest can tell which are new.
     """
 
     claimed_on: _Day | None = None
@@ -57,12 +64,12 @@ class RecipientLog(LenientModel):
 
 
 class DigestState(VersionedModel):
-    """The stored state of the digest.
+    """The S3 object in which the digest function keeps its progress between days.
 
     Attributes:
-        next_weekly_on: When all open findings are next listed.
-        weekly_due: The recipients that have not received the last such list.
-        finished_at: When an invocation last ended, even if it had nothing to send.
+        next_weekly_on: The day of the next weekly digest, which also lists all open findings.
+        weekly_due: The recipients that have not yet received the latest weekly digest.
+        finished_at: When an invocation last finished, even if it had nothing to send.
         problems: What that invocation could not read or deliver, redacted.
     """
 
@@ -84,12 +91,13 @@ class DigestState(VersionedModel):
 
 
 class DigestStateStore:
-    """Loads the state, and updates it for one day with conditional writes.
+    """Loads the digest's state from S3, and updates it during one day's invocation with conditional writes.
 
-    All methods raise `PublishError` if S3 fails, or if a newer release wrote the state.
+    All methods raise `PublishError` if S3 fails, or if a newer Driftwarden release wrote the state.
 
     Attributes:
-        was_corrupt: The stored state was corrupt. An empty one replaces it, as it does an outdated one.
+        was_corrupt: The stored state was corrupt, so an empty state is used and changes may be repeated. A
+            state in an outdated format is replaced too, but does not set this.
     """
 
     def __init__(self, bucket: ReportBucket, day: date) -> None:
@@ -100,7 +108,10 @@ class DigestStateStore:
         self.state, self._etag = self._load()
 
     def schedule_weekly(self, recipients: Collection[str]) -> None:
-        """On every seventh day, make the list of all that is open due for the recipients that have some."""
+        """Every seventh day, note that these recipients must get the weekly list of all that is open.
+
+        Pass the recipients that have open findings or problems. Any other recipient no longer gets the list.
+        """
 
         def schedule(state: DigestState) -> DigestState:
             due = set(state.weekly_due).intersection(recipients)
@@ -117,7 +128,7 @@ class DigestStateStore:
         self._update(schedule)
 
     def claim(self, recipient: str) -> bool:
-        """Return whether this invocation may publish the recipient's digest of the day."""
+        """Reserve today's digest for a recipient. Return False if another invocation has already done so."""
         day = self.day.isoformat()
 
         def add_claim(state: DigestState) -> DigestState:
@@ -129,13 +140,13 @@ class DigestStateStore:
         return self.state.get_recipient(recipient).claimed_by == self._invocation
 
     def release(self, recipient: str) -> None:
-        """Let a retry publish the digest that this invocation could not."""
+        """Give up today's claim after publishing failed, so that a retry can send the recipient's digest."""
         self._update(lambda state: state.update_recipient(recipient, claimed_on=None))
 
     def record_delivery(
         self, recipient: str, batches: Collection[str], critical_values: Collection[str]
     ) -> None:
-        """Record what a recipient has received (see `RecipientLog`), and any weekly list that was due."""
+        """Record that a recipient got its digest, including any weekly list (see `RecipientLog`)."""
 
         def change(state: DigestState) -> DigestState:
             due = [name for name in state.weekly_due if name != recipient]
@@ -147,7 +158,7 @@ class DigestStateStore:
         self._update(change)
 
     def record_finish(self, now: datetime, problems: list[str]) -> None:
-        """Record the invocation's result for `doctor`."""
+        """Record when this invocation finished and what went wrong, which `driftwarden doctor` reports."""
         self._update(lambda state: state.model_copy(update={"finished_at": now, "problems": problems}))
 
     def _load(self) -> tuple[DigestState, str | None]:
