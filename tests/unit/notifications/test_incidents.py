@@ -222,7 +222,7 @@ def test_delivery(
 
 
 CLOSURES: Final = {
-    "fixed": (make_history(FIXED), "Policy of Queue in stack A: the live value matches the expected value"),
+    "fixed": (make_history(FIXED), "Stack A, Policy of Queue: the live value matches the expected value"),
     "accepted": (make_history(ACCEPTED), "a person accepted the live value. This is not a fix"),
     "lowered": (make_history(LOWERED), "still open, but its severity is now high."),
     "stack deleted": (make_history(EXPOSED, destroyed_at=NOW), "the stack was deleted."),

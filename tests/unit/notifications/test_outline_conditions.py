@@ -265,7 +265,7 @@ def test_stack_that_was_not_scanned(fields: dict[str, Any], level: Any, kind: st
         ([ACCEPTANCE], "cause", "Queue Policy accepted in 1 stack of 1 account"),
         ([make_update("transient")], "cause", "has ended: it is open in 1 stack of 1 account"),
         ([replace(STACK_NOTICE, stack=None)], "", "Less is compared"),
-        ([STACK_NOTICE], "cause", "coverageLost notice in 1 stack of 1 account"),
+        ([STACK_NOTICE], "cause", "Reduced coverage notice in 1 stack of 1 account"),
         (
             [make_update(cause=DESTROYED, stack=stack) for stack in (A, B)],
             "deleted",

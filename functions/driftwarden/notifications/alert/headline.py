@@ -41,6 +41,13 @@ _CATEGORY_NAMES: Final = {
     COVERAGE_GAP_ID: "Incomplete scan",
     "stackDestroyed": "Deletion",
     "stackFailed": "Failed stack",
+    "corruptObject": "Corrupt S3 object",
+    "outdatedObject": "Outdated S3 object",
+    "coverageLost": "Reduced coverage",
+    "rulesChanged": "Rule change",
+    "findingHidden": "Suppressed finding",
+    "historyNotSaved": "Unsaved finding history",
+    "revertIneffective": "Ineffective revert",
 }
 _WORDS: Final = {
     "new": "drifted",

@@ -26,8 +26,8 @@ from driftwarden.storage.keys import build_stack_path
 _MAX_MEMBERS: Final = 5
 """Limits the length of the message, and the number of finding histories that are read from S3."""
 _ONE_TIME_EVENT: Final = (
-    "The incident reported a one-time event, such as a new ignore rule, so it closes automatically. "
-    "That does not mean that the event was undone."
+    "The incident reported a one-time event, such as a critical value being suppressed, so it closes "
+    "automatically. That does not mean that the event was undone."
 )
 _UNKNOWN: Final = (
     "Driftwarden no longer tracks what caused the incident, and cannot confirm a fix. "
@@ -77,7 +77,7 @@ def _explain_member(member: IncidentMember, facts: Facts | None) -> str:
         if finding and (outcome := _describe_outcome(finding, facts)):
             if finding.is_scan_health:
                 return f"Stack {facts.stack_id.name}: {outcome}."
-            return f"{name_finding(finding)} in stack {facts.stack_id.name}: {outcome}."
+            return f"Stack {facts.stack_id.name}, {name_finding(finding)}: {outcome}."
     if member.is_brief:
         return _ONE_TIME_EVENT
     return _UNKNOWN
