@@ -12,7 +12,7 @@ from driftwarden.core.findings import Gap
 from driftwarden.core.model import ABSENT, Acceptance
 from driftwarden.scan.snapshots.open_findings.acceptances import (
     find_accepted_captures,
-    iter_ended,
+    iter_void_acceptances,
     list_acceptances,
 )
 from tests.support.scan.snapshots import NOW, QUEUE, TIMEOUT, Scan
@@ -67,4 +67,4 @@ def test_acceptance_ends_when_its_value_was_compared_and_is_as_expected(
 ) -> None:
     scan = Scan({}, {}, acceptances={"It": (acceptance,)}).change_resource(**coverage)
     scan.report(*(Difference(path=path) for path in reported))
-    assert list(iter_ended(scan.scanner.state, scan.result)) == ["1"] * ends
+    assert list(iter_void_acceptances(scan.scanner.state, scan.result)) == ["1"] * ends

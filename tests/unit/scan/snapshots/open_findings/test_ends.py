@@ -12,9 +12,9 @@ from driftwarden.core.evidence import Expectation, Observation
 from driftwarden.core.model import ABSENT, Outcome
 from driftwarden.findings.model.finding import FindingState, ProvedClosure
 from driftwarden.scan.snapshots.open_findings.decision import (
-    describe_end,
-    end_unread,
-    end_without_value,
+    describe_closure,
+    find_closure_if_unread,
+    find_closure_without_value,
     find_deploy_signal,
 )
 from driftwarden.scan.snapshots.open_findings.live_values import LiveValue
@@ -40,11 +40,11 @@ REDECLARED = {"declared": "2", "revision": "2"}
     ],
 )
 def test_finding_of_an_unread_resource_ends_only_with_it(path: str, outcome: Outcome, *, ends: bool) -> None:
-    assert bool(end_unread(build_finding(path), outcome)) is ends
+    assert bool(find_closure_if_unread(build_finding(path), outcome)) is ends
 
 
 def test_deletion_ends_when_the_resource_exists_again() -> None:
-    assert end_without_value(build_finding(""), BEFORE, BEFORE) == RESOLVED
+    assert find_closure_without_value(build_finding(""), BEFORE, BEFORE) == RESOLVED
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_undeclared_value_is_ignored_when_the_setting_changes(
     declared: str, ignores: tuple[bool, bool], *, from_snapshot: bool, is_ignored: bool
 ) -> None:
     before, now = (Expectation(declared=declared, ignores_undeclared=value) for value in ignores)
-    end = end_without_value(build_finding(from_snapshot=from_snapshot), before, now)
+    end = find_closure_without_value(build_finding(from_snapshot=from_snapshot), before, now)
     assert end == (ProvedClosure(FindingState.IGNORED) if is_ignored else None)
 
 
@@ -117,12 +117,12 @@ def build_case(changes: Any, *, is_changed: bool | None, **fields: Any) -> Unrep
     ],
 )
 def test_end_names_what_changed(changes: Any, suppressions: Any, end: ProvedClosure, is_changed: Any) -> None:
-    assert describe_end(build_case(changes, is_changed=is_changed), suppressions) == end
+    assert describe_closure(build_case(changes, is_changed=is_changed), suppressions) == end
 
 
 def test_value_that_was_seen_only_during_a_deploy_counts_as_declared() -> None:
     case = build_case({}, is_changed=False, seen=Observation(is_provisional=True))
-    assert describe_end(case, []) == DECLARED
+    assert describe_closure(case, []) == DECLARED
 
 
 @pytest.mark.parametrize(
@@ -135,4 +135,4 @@ def test_masked_path_that_is_reported_under_another_id_says_so(
     case = build_case({}, is_changed=False, path=path)
     reported = (Difference(path=case.live.path, suppression=suppression),)
     case = replace(case, result=replace(case.result, differences=reported))
-    assert ("another id" in describe_end(case, []).note) is is_renumbered
+    assert ("another id" in describe_closure(case, []).note) is is_renumbered
