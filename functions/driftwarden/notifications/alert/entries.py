@@ -111,10 +111,10 @@ class EntryBuilder:
             lists.unverified.append(entry)
         elif list_name == "findings":
             lists.findings.append(entry)
-        if self._is_end(update):
+        if self._is_closure(update):
             lists.closed.append(entry)
 
-    def _is_end(self, update: Update) -> bool:
+    def _is_closure(self, update: Update) -> bool:
         """Return whether an update says that a finding is no longer open."""
         if update.change == "ended":
             return True
@@ -123,7 +123,7 @@ class EntryBuilder:
             return False
         if update.change == "transient":
             return not update.sent_alert.is_open and not finding.revisions.is_end_unchecked
-        return update in self._outline.replaced_ends.values()
+        return update in self._outline.duplicate_closures.values()
 
     def _add_other_open_findings(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
         """Fill the remaining room with the other open findings in the scope of the scan."""
@@ -240,8 +240,8 @@ def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
         lists.not_compared.append(_describe_gap(resource).model_copy(update={"update": "incomplete"}))
     if len(scan.incomplete_resources) > limit:
         lists.omitted["notCompared"] = len(scan.incomplete_resources) - limit
-    due = {resource.logical_id for resource in scan.incomplete_resources}
-    others = [resource for resource in scan.report.uncompared if resource.logical_id not in due]
+    listed = {resource.logical_id for resource in scan.incomplete_resources}
+    others = [resource for resource in scan.report.uncompared if resource.logical_id not in listed]
     lists.not_compared += map(_describe_gap, others[: limit - len(lists.not_compared)])
 
 

@@ -49,7 +49,7 @@ _CATEGORY_NAMES: Final = {
     "historyNotSaved": "Unsaved finding history",
     "revertIneffective": "Ineffective revert",
 }
-_WORDS: Final = {
+_CHANGE_LABELS: Final = {
     "new": "drifted",
     "expired": "open again",
     "changed": "changed again",
@@ -57,7 +57,7 @@ _WORDS: Final = {
     "reminder": "still open",
     "transient": HAS_ENDED,
 }
-_COUNT_ORDER: Final = (*_WORDS.values(), "accepted", "ignored", "to review", "not compared")
+_COUNT_ORDER: Final = (*_CHANGE_LABELS.values(), "accepted", "ignored", "to review", "not compared")
 """The order of the counts in a subject. The ways in which a finding can end follow these."""
 _MAX_COMPARED_SENTENCES: Final = 60
 _MAX_STACK_NAMES: Final = 10
@@ -73,7 +73,7 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
         return _describe_group(outline, entries)
     headline = _describe_stack(outline, entries)
     if outline.single_stack_scan:
-        worse = _count_worse_findings(outline.single_stack_scan, get_severity(outline))
+        worse = _count_worse_edits(outline.single_stack_scan, get_severity(outline))
         headline = headline._replace(counts=headline.counts + worse)
     return headline
 
@@ -100,11 +100,11 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
     scan = outline.single_stack_scan
     if scan and (scan.report.destroyed or scan.report.error):
         return _describe_unscanned_stack(scan.report, get_severity(outline))
-    counts = _count_words(outline)
+    counts = _count_by_label(outline)
     if outline.leading_update:
         return _describe_leading(
             entries.describe(outline.leading_update),
-            _get_word(outline, outline.leading_update),
+            _get_change_label(outline, outline.leading_update),
             counts,
             get_subject_tag(outline),
         )
@@ -123,16 +123,16 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
         return Headline(f"{_format_name(scan.incomplete_resources[0])} not compared")
     if first.change == "ended":
         finding = entries.describe(first)
-        word = _get_word(outline, first)
+        word = _get_change_label(outline, first)
         if finding.names_resource:
-            text = _quote_end(first, finding.title, word)
+            text = _format_closed_title(first, finding.title, word)
             return Headline(text, _format_name(finding), _count_others(word, counts))
         if counts.total() == 1:
             return Headline(finding.reason)
     return Headline(", ".join(f"{count:,} {word}" for word, count in counts.items()) or "not fully checked")
 
 
-def _quote_end(update: Update, title: str, word: str) -> str:
+def _format_closed_title(update: Update, title: str, word: str) -> str:
     """Return the title that alerted, after how it ended if that is no plain end."""
     if update.cause.is_all_clear and word not in ("undone", "overwritten"):
         return describe_end(title)
@@ -154,10 +154,10 @@ def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None
 def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], tag: str) -> Headline:
     text = finding.title
     # A sentence that is only the change says "is now" itself, and a prefix would push its values out.
-    is_told_by_text = word == _WORDS["changed"] and not finding.summary_lead
+    is_told_by_text = word == _CHANGE_LABELS["changed"] and not finding.summary_lead
     if finding.is_partly_undone:
         text = f"{PARTLY_UNDONE}: {text}"
-    elif word not in (_WORDS["new"], tag) and not is_told_by_text:
+    elif word not in (_CHANGE_LABELS["new"], tag) and not is_told_by_text:
         text = f"{word}: {text}"
     rest = _count_others(word, counts)
     if not finding.names_resource:
@@ -176,26 +176,26 @@ def _count_others(word: str, counts: Counter[str]) -> str:
     return text
 
 
-def _count_words(outline: Outline) -> Counter[str]:
+def _count_by_label(outline: Outline) -> Counter[str]:
     """Count the updates. A resource's findings count as one if they have the same sentence."""
-    news: dict[object, str] = {}
+    labels: dict[object, str] = {}
     for update in outline.updates:
         if update.cause.kind in ("failed", "incomplete"):
             continue
-        word = _get_word(outline, update)
+        word = _get_change_label(outline, update)
         key: object = update
         if finding := outline.loader.load_finding(update):
             key = (word, finding.logical_id, finding.summary.title)
-        news[key] = word
+        labels[key] = word
     counts = Counter(dict.fromkeys(_COUNT_ORDER, 0))
-    counts.update(news.values())
+    counts.update(labels.values())
     if outline.single_stack_scan:
         counts["not compared"] = len(outline.single_stack_scan.incomplete_resources)
     return Counter({word: count for word, count in counts.items() if count})
 
 
-def _get_word(outline: Outline, update: Update) -> str:
-    if word := _WORDS.get(get_entry_update(outline, update)):
+def _get_change_label(outline: Outline, update: Update) -> str:
+    if word := _CHANGE_LABELS.get(get_entry_update(outline, update)):
         return word
     finding = outline.loader.load_finding(update)
     if finding is None:
@@ -207,7 +207,7 @@ def _get_word(outline: Outline, update: Update) -> str:
     return finding.state.value
 
 
-def _count_worse_findings(scan: StackScan, severity: SeverityLevel | None) -> str:
+def _count_worse_edits(scan: StackScan, severity: SeverityLevel | None) -> str:
     """Format `; 2 critical open` if the stack has open edits that are more severe than the alert."""
     levels = scan.other_edit_levels
     if not levels or (severity and severity.is_at_least(levels[0])):
@@ -242,7 +242,10 @@ def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBui
     if first.change == "ended" and first.cause.kind == "ended" and first.is_about_stack:
         ends = [(update, entries.describe(update)) for update in group[:_MAX_COMPARED_SENTENCES]]
         if all(end.names_resource for _, end in ends):
-            return [_quote_end(update, end.title, _get_word(outline, update)) for update, end in ends]
+            return [
+                _format_closed_title(update, end.title, _get_change_label(outline, update))
+                for update, end in ends
+            ]
     if outline.leading_update is None or first.cause.kind == "accepted":
         return [_name_cause(first.cause)]
     sentences = [entries.describe(u).title for u in group[:_MAX_COMPARED_SENTENCES]]

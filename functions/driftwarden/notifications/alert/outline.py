@@ -89,7 +89,7 @@ class Outline:
         return self.grouping != UNGROUPED
 
     @cached_property
-    def replaced_ends(self) -> dict[Update, Update]:
+    def duplicate_closures(self) -> dict[Update, Update]:
         """The ends of accepted or ignored findings that also have a notice, each with that notice.
 
         Both updates tell of the same acceptance or rule, so the alert shows only the notice.
@@ -107,7 +107,7 @@ class Outline:
     @cached_property
     def causes(self) -> list[list[Update]]:
         """The updates of each cause, with the most important cause first."""
-        distinct = (update for update in self.message.updates if update not in self.replaced_ends)
+        distinct = (update for update in self.message.updates if update not in self.duplicate_closures)
         return sort_by_cause(distinct)
 
     @cached_property

@@ -30,7 +30,7 @@ from driftwarden.wording.description import explain_certainty
 _MAX_NEW_EDITS: Final = 5
 _MAX_PER_GROUP: Final = 3
 _SHORTENED: Final = "This message is shortened. Run `driftwarden status` for the rest."
-_NEWS: Final = ("new", "expired", "changed", "raised")
+_NEW_OR_CHANGED: Final = ("new", "expired", "changed", "raised")
 
 
 def format_alert_text(document: AlertDocument) -> str:
@@ -131,15 +131,15 @@ def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice
 
 
 def _select_blocks(document: AlertDocument, blocks: list[Block]) -> list[Block]:
-    """Return the first blocks of each type of update. All types in `_NEWS` share one limit."""
+    """Return the first blocks of each type of update. All types in `_NEW_OR_CHANGED` share one limit."""
     selected = []
     counts: Counter[object] = Counter()
     for block in blocks:
         entry = block.first
         group: object = (entry.update, entry in document.accepted)
         limit = _MAX_PER_GROUP
-        if entry.update in _NEWS:
-            group = _NEWS
+        if entry.update in _NEW_OR_CHANGED:
+            group = _NEW_OR_CHANGED
             limit = _MAX_NEW_EDITS
         counts[group] += 1
         if counts[group] <= limit:

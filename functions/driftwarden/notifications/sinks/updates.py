@@ -59,8 +59,8 @@ def iter_pending_updates(
     for tracked in findings:
         last = delivered.get(tracked.key, "")
         fingerprint = _compute_fingerprint(tracked, refresh_period)
-        awaits_deployment = bool(tracked.revisions.pending_since)
-        if fingerprint == last or awaits_deployment:
+        awaits_stack_update = bool(tracked.revisions.pending_since)
+        if fingerprint == last or awaits_stack_update:
             continue
         was_open = _is_open(last)
         if not tracked.is_open and not was_open:
