@@ -1,7 +1,11 @@
-"""Renders the start and the end of an incident as CloudWatch alarm notifications, which pagers accept.
+"""Formats pager messages as CloudWatch alarm notifications, because paging services already accept those.
+
+For example, when port 22 is opened to the internet, the pager's SNS topic gets an `ALARM` message, which
+opens an incident. When the port is closed, it gets an `OK` message with the same `AlarmName`, which resolves
+that incident. No such alarm or metric exists in CloudWatch.
 
 The fields are those of "Schema when a metric alarm changes state" in the CloudWatch User Guide ("Notifying
-users on alarm changes"). No such alarm or metric exists in CloudWatch.
+users on alarm changes").
 """
 
 from __future__ import annotations
@@ -25,7 +29,8 @@ from driftwarden.notifications.alert.text_entries import (
 
 _MAX_SUMMARY_BYTES: Final = 1_200
 _MAX_STEPS_BYTES: Final = 2_800
-"""A message has five copies of both, which must fit in the margin that `MAX_BYTES` leaves."""
+"""An SNS message repeats the summary and the steps for five JSON protocols. All copies must fit between
+`MAX_BYTES` and the SNS size limit."""
 _FIELD_SHARE: Final = 3
 _MIN_LINE_LENGTH: Final = 20
 _CLOSED: Final = "Driftwarden closed this incident."
@@ -36,7 +41,14 @@ _PREVIOUS_STATE: Final = {"ALARM": "OK", "OK": "ALARM"}
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """An incident, as the urgent topic's subscribers see it at the time `now`."""
+    """Renders the messages that open and close one pager incident.
+
+    Attributes:
+        deployment: The name of the Driftwarden deployment.
+        incident: The incident's name, such as `Shop-3f0c6b5d6a1e4d0f`.
+        topic_arn: The pager's SNS topic. The imitated alarm gets its account and region.
+        now: The time of the state change, in UTC.
+    """
 
     deployment: str
     incident: str
@@ -45,12 +57,16 @@ class Alarm:
 
     @property
     def name(self) -> str:
-        """The `AlarmName`, by which a pager matches an incident's end to its start."""
+        """The `AlarmName`, by which a pager matches an `OK` message to the incident that it closes."""
         return f"{self.deployment}-{self.incident}"
 
     def render_start(self, document: AlertDocument) -> Alert:
-        """Return the message that opens the incident. Its description has the start of the email."""
-        # The location comes first, because a long summary loses its end.
+        """Return the `ALARM` message that opens the incident.
+
+        A pager may show only `AlarmDescription`, so that has the subject, and as much of the email's text and
+        commands as fits.
+        """
+        # The stack and account come first, because a long summary is truncated at its end.
         location = format_location(document)
         lines = format_body(document)
         if sum(len(json.dumps(line)) for line in lines) > _MAX_SUMMARY_BYTES:
@@ -62,7 +78,7 @@ class Alarm:
         return self.wrap(render_alert(document), description)
 
     def wrap(self, alert: Alert, description: str) -> Alert:
-        """Return an alert as an urgent message. Its JSON body keeps its own fields."""
+        """Return an alert as an `ALARM` message. The alarm's fields are added to the alert's JSON body."""
         fields = self._build_fields("ALARM", alert.subject, description)
         return Alert(
             subject=_format_subject("ALARM", alert.subject),
@@ -104,7 +120,7 @@ class Alarm:
                 "StatisticType": "Statistic",
                 "Statistic": "MAXIMUM",
                 "Unit": None,
-                # Alerta also matches the first dimension, so it must be the same at the start and the end.
+                # Alerta also matches the first dimension, so it must be the same in `ALARM` and `OK`.
                 "Dimensions": [{"name": "Incident", "value": self.incident}],
                 "Period": 60,
                 "EvaluationPeriods": 1,
@@ -128,7 +144,11 @@ def _format_subject(state: _State, text: str) -> str:
 
 
 def _make_room_for_field(lines: list[str]) -> list[str]:
-    """Shorten the lines up to the first changed field, which is indented, so that all of them fit."""
+    """Shorten the first lines, so that truncation to `_MAX_SUMMARY_BYTES` keeps the first changed field.
+
+    That field, such as `Timeout: 3 -> 30`, is the first indented line. It shows on-call what actually
+    changed, so long stack and resource names must not push it out.
+    """
     count = next((number for number, line in enumerate(lines, 1) if line.startswith("  ")), 0)
     head = lines[:count]
     while sum(len(json.dumps(line)) for line in head) > _MAX_SUMMARY_BYTES:
@@ -143,7 +163,10 @@ def _make_room_for_field(lines: list[str]) -> list[str]:
 
 
 def _fit_lines(lines: list[str], limit: int) -> str:
-    """Join the first lines that fit in `limit` bytes of JSON. A cut command could do something else."""
+    """Join the first lines that fit in `limit` bytes of JSON, and add `...` if any are dropped.
+
+    Only whole lines are kept, because a truncated command could do something other than intended.
+    """
     kept = []
     size = 0
     for line in lines:

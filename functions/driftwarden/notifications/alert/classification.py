@@ -1,6 +1,8 @@
-"""Works out the `kind`, `severity`, `change` and `exitStatus` of an alert.
+"""Computes an alert's `kind`, `severity`, `change` and `exitStatus`, by which subscribers filter alerts.
 
-The outline has the alert's updates: its findings, problems and notices.
+One alert can report several things, but each of these fields has a single value, so the most important one
+wins. For example, an alert reports a new medium finding, and that a critical finding was fixed. Its kind is
+`drift` and its change is `new`. Its severity is medium, because drift that is gone does not count.
 """
 
 from __future__ import annotations
@@ -19,7 +21,11 @@ _KINDS: Final[tuple[AlertKind, ...]] = get_args(AlertKind)
 
 
 def get_kind(outline: Outline) -> AlertKind:
-    """Return the alert's `kind`. Only `resolved` says that its stacks have no open finding."""
+    """Return the alert's `kind`: the first in `AlertKind` that applies to anything that it reports.
+
+    An alert that only reports closures is `resolved` if its stacks now have exit status 0 and no reported
+    value may still be live. Otherwise it is `ended`.
+    """
     scan = outline.single_stack_scan
     if scan and scan.report.destroyed:
         return "destroyed"
@@ -40,9 +46,10 @@ def get_kind(outline: Outline) -> AlertKind:
 
 
 def get_subject_tag(outline: Outline) -> str:
-    """Return the word in brackets of the subject: the `kind`, in the words of the email.
+    """Return the word in the subject's brackets, such as `drift`. It is usually the alert's `kind`.
 
-    To a reader, `resolved` and `ended` are one outcome, and a rule ignores a finding.
+    There are two exceptions. `resolved` is shown as `ended`, because readers need not tell them apart.
+    `accepted` is shown as `ignored` if only ignore rules suppressed the findings.
     """
     kind = get_kind(outline)
     if kind == "resolved":
@@ -54,7 +61,11 @@ def get_subject_tag(outline: Outline) -> str:
 
 
 def get_severity(outline: Outline) -> SeverityLevel | None:
-    """Return the highest severity of what the alert is about, or None if all of that is over."""
+    """Return the highest severity in the alert, without drift that is gone and problems that have cleared.
+
+    Returns:
+        None if the alert reports nothing else.
+    """
     levels = {update.cause.level for update in outline.message.updates if not update.cause.is_all_clear}
     return min(levels, key=lambda level: level.rank, default=None)
 
@@ -78,7 +89,11 @@ def get_change(outline: Outline) -> AlertChange:
 
 
 def get_exit_status(outline: Outline) -> int:
-    """Return the combined exit status of the alert's stacks and open problems."""
+    """Return the CLI exit status that sums up the alert's stacks and open problems.
+
+    Stacks that can no longer be scanned count as drifted, and other problems as incomplete. A failure to
+    deliver alerts does not count.
+    """
     if outline.single_stack_scan:
         return _get_scan_status(outline.single_stack_scan)
     statuses = {update.exit_status for update in outline.updates}
@@ -94,7 +109,10 @@ def get_exit_status(outline: Outline) -> int:
 
 
 def _get_scan_status(scan: StackScan) -> int:
-    """Combine the scan's exit status with that of the open findings that it did not check."""
+    """Combine the scan's exit status with that of the open findings that it did not check.
+
+    Otherwise a clean partial scan would report 0 for a stack that still has drift in other resources.
+    """
     statuses: set[int] = {scan.report.exit_status}
     for finding in scan.history.open_findings:
         if not finding.assessment.is_drift:

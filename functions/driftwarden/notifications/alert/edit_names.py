@@ -1,6 +1,8 @@
-"""Names the high and critical edits that an alert is about, but does not show in detail.
+"""Names the high and critical edits that an alert reports but has no room to show in detail.
 
-No later alert is sent for them, so their names are the last part to be left out.
+A value normally alerts once, so an edit that its alert leaves out could go unnoticed. For example, an
+intruder makes 12 buckets public. The email shows five of these edits in full, and this module adds a line
+that names the other seven buckets. If an alert is too large, these names are the last part to be dropped.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ _NAMES_PER_LINE: Final = 8
 
 
 class NameLimit(NamedTuple):
-    """How many edits an alert names, and whether with their titles."""
+    """How many edits an alert may name, and whether it also says what each changed (its title)."""
 
     max_edits: int
     has_titles: bool = True
@@ -38,7 +40,10 @@ class _NamedEdit(NamedTuple):
 
 
 def build_name_fields(outline: Outline, document: AlertDocument, limit: NameLimit) -> dict[str, Any]:
-    """Return `more_edits` and `unnamed_edit_count` for a document that has its entries."""
+    """Return the `more_edits` and `unnamed_edit_count` fields for a document whose entries are filled in.
+
+    Edits with the same severity and title share a line, with up to eight resources on each.
+    """
     edits = sorted(_iter_unshown_edits(outline, document), key=lambda edit: edit.level.rank)
     named = edits[: limit.max_edits]
     if not limit.has_titles:
@@ -74,7 +79,10 @@ def _iter_unshown_edits(outline: Outline, document: AlertDocument) -> Iterator[_
 
 
 def _list_shown_findings(document: AlertDocument) -> set[tuple[str, bool]]:
-    """Return the id of each finding in the text, and whether it is there with a value that is gone."""
+    """Return a pair for each finding that the email shows in detail: its id, and whether it is transient.
+
+    A finding can be reported twice: with its current value, and with a transient value that is already gone.
+    """
     entries = (entry for block in list_shown_blocks(document) for entry in block.updates[:MAX_SHOWN_FINDINGS])
     return {(entry.id, entry.update == "transient") for entry in entries if isinstance(entry, AlertFinding)}
 

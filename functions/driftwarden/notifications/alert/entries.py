@@ -1,7 +1,11 @@
-"""Fills the lists of an alert with its findings, problems and notices.
+"""Sorts an alert's findings, problems and notices into the lists of its `AlertDocument`.
 
-Terms:
-    Unverified: An open finding that the last scan could not check.
+Each list has a size limit, so the entries must be chosen to show the variety of what happened. For example, a
+message has the same queue policy change in 200 stacks, and one changed bucket setting. Each of these two
+causes gets one entry before either gets a second, so the queues cannot crowd out the bucket. Entries that do
+not fit are counted in `omitted`.
+
+An open finding that the last scan could not check is listed under `unverified` instead of `findings`.
 """
 
 from __future__ import annotations
@@ -38,7 +42,7 @@ _NO_HISTORY: Final = "The details are missing, because the stack's finding histo
 
 @dataclass(kw_only=True)
 class EntryLists:
-    """The lists of an `AlertDocument`."""
+    """The list fields of an `AlertDocument`, and by list name the number of entries that did not fit."""
 
     findings: list[AlertFinding] = field(default_factory=list)
     unverified: list[AlertFinding] = field(default_factory=list)
@@ -52,7 +56,7 @@ class EntryLists:
 
 
 class EntryBuilder:
-    """Builds the entries of one message. It loads only those that fit in a list."""
+    """Builds the entries of one message. It loads details from S3 only for the entries that fit in a list."""
 
     def __init__(self, outline: Outline) -> None:
         self._outline = outline
@@ -62,11 +66,15 @@ class EntryBuilder:
         self._get_finding = cache(self._build_finding)
 
     def describe(self, update: Update) -> AlertFinding:
-        """Return the entry of an update that is about a finding."""
+        """Return the alert's entry for an update about a finding. The result is cached."""
         return self._get_finding(update)
 
     def build_lists(self, limit: int) -> EntryLists:
-        """Return at most `limit` updates for each list, in the outline's order."""
+        """Return the lists, with at most `limit` updates chosen for each, in the outline's order.
+
+        An alert about one stack fills the remaining room with the stack's other open findings, and with the
+        resources that were not fully compared.
+        """
         lists = EntryLists()
         selected = set()
         for list_name, updates in group_by(self._rank_updates(), _get_list_name).items():
@@ -82,7 +90,11 @@ class EntryBuilder:
         return lists
 
     def _rank_updates(self) -> list[Update]:
-        """Give each cause one entry before any has its second. The rest of the leading edit follows."""
+        """Order the updates for truncation, so that each cause gets one entry before any gets a second.
+
+        The other findings of the edit in the subject rank with the second entries, so that this edit stays
+        whole.
+        """
         positions = {}
         for group in self._outline.causes:
             for position, update in enumerate(group):
@@ -115,7 +127,7 @@ class EntryBuilder:
             lists.closed.append(entry)
 
     def _is_closure(self, update: Update) -> bool:
-        """Return whether an update says that a finding is no longer open."""
+        """Return whether an update reports that a finding is no longer open."""
         if update.change == "ended":
             return True
         finding = self._loader.load_finding(update)
@@ -171,7 +183,7 @@ class EntryBuilder:
         )
 
     def _describe_last_scan(self, update: Update) -> str:
-        """Return why a stack's scan failed, or its first gap."""
+        """Return why a stack's last scan failed, or else the first thing that it could not compare."""
         if update.stack is None:
             return _NO_HISTORY
         history = self._loader.load_history(update.stack)
@@ -194,7 +206,11 @@ class EntryBuilder:
 
 
 def get_entry_update(outline: Outline, update: Update) -> EntryUpdate:
-    """Return the `update` field of an entry."""
+    """Return an entry's `update` field, which tells JSON subscribers what changed since the last alert.
+
+    It is `Update.change`, except that an unchanged finding is a `reminder`, a late attribution is `changed`,
+    and a finding that reopens because it is no longer suppressed is `expired`.
+    """
     if update.change == "unchanged":
         return "reminder"
     if update.change == "attributed":
@@ -235,7 +251,7 @@ def _describe_without_history(update: Update) -> AlertFinding:
 
 
 def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
-    """List the uncompared resources that the alert is about, and fill the remaining room with the others."""
+    """Fill `not_compared`: first the resources that the alert is about, then other uncompared resources."""
     for resource in scan.incomplete_resources[:limit]:
         lists.not_compared.append(_describe_gap(resource).model_copy(update={"update": "incomplete"}))
     if len(scan.incomplete_resources) > limit:

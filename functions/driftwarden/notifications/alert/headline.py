@@ -1,8 +1,11 @@
-"""Puts what an alert is about into the few words that end its subject.
+"""Writes an alert's headline: the part of the subject that says what happened.
 
-An alert is about a rule file (`rules changed`), a group (`3 stacks were deleted: ...`) or one stack. The
-headline of one stack is the sentence of its most important finding, called the leading one. The other updates
-are counted by a word each, as in `2 more, 1 ended`.
+On-call may see only the subject, so it names the most important finding and counts the rest. For example, a
+stack has three new findings and one that was fixed. The headline is `port 22 is open to the internet
+(Firewall), 2 more, 1 ended`.
+
+Alerts about a rule file (`rules changed`) or about several stacks (`3 stacks were deleted: ...`) have
+headlines of their own.
 """
 
 from __future__ import annotations
@@ -58,7 +61,7 @@ _CHANGE_LABELS: Final = {
     "transient": HAS_ENDED,
 }
 _COUNT_ORDER: Final = (*_CHANGE_LABELS.values(), "accepted", "ignored", "to review", "not compared")
-"""The order of the counts in a subject. The ways in which a finding can end follow these."""
+"""The order of the counts in a subject. Labels of closed findings, such as `reverted`, follow these."""
 _MAX_COMPARED_SENTENCES: Final = 60
 _MAX_STACK_NAMES: Final = 10
 _NAME_LENGTH: Final = 30
@@ -66,7 +69,10 @@ _CATEGORY_LENGTH: Final = 80
 
 
 def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
-    """Return the sentence of the leading finding with a count of the rest, or else what happened."""
+    """Return the most important finding's title with counts of the rest, or else what happened instead.
+
+    An alert without such a finding says, for example, `the scan failed` or `rules changed`.
+    """
     if outline.rule_file:
         return Headline(_describe_rule_file(outline))
     if outline.is_grouped:
@@ -79,7 +85,7 @@ def build_headline(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def format_cause(cause: Cause) -> str:
-    """Format a cause, as in `SQS::Queue Policy ended`."""
+    """Return the heading for updates that share a `Cause`, such as `SQS::Queue Policy ended`."""
     name = _CATEGORY_NAMES.get(cause.category, cause.category.removeprefix("AWS::"))
     category = shorten_middle(name, _CATEGORY_LENGTH)
     if cause.is_cleared_problem:
@@ -112,7 +118,11 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: Counter[str]) -> Headline:
-    """Name the first end, or a single failed operation or uncompared resource. Otherwise, list the counts."""
+    """Return the headline of a stack's alert that reports no drift and no acceptance.
+
+    It names the first closed finding, or a single failed stack operation, or a single resource that was not
+    compared. Otherwise it lists counts.
+    """
     scan = outline.single_stack_scan
     first = outline.updates[0]
     if scan is None:
@@ -133,7 +143,7 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
 
 
 def _format_closed_title(update: Update, title: str, word: str) -> str:
-    """Return the title that alerted, after how it ended if that is no plain end."""
+    """Return a closed finding's title after a prefix: `has ended`, or else `word` if that says more."""
     if update.cause.is_all_clear and word not in ("undone", "overwritten"):
         return describe_end(title)
     return f"{word}: {title}"
@@ -153,7 +163,7 @@ def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None
 
 def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], tag: str) -> Headline:
     text = finding.title
-    # A sentence that is only the change says "is now" itself, and a prefix would push its values out.
+    # A title such as "Timeout is now 5" already implies "changed again", which would push out its values.
     is_told_by_text = word == _CHANGE_LABELS["changed"] and not finding.summary_lead
     if finding.is_partly_undone:
         text = f"{PARTLY_UNDONE}: {text}"
@@ -166,7 +176,10 @@ def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], ta
 
 
 def _count_others(word: str, counts: Counter[str]) -> str:
-    """Format `, 2 more, 1 ended` for the updates besides the named one, which has this word."""
+    """Return `, 2 more, 1 ended` for all updates except the one that the subject names.
+
+    `word` is the label of the named update. Other updates with that label are counted as `more`.
+    """
     text = ""
     for other, count in (counts - Counter([word])).items():
         if other == word:
@@ -177,7 +190,7 @@ def _count_others(word: str, counts: Counter[str]) -> str:
 
 
 def _count_by_label(outline: Outline) -> Counter[str]:
-    """Count the updates. A resource's findings count as one if they have the same sentence."""
+    """Count the updates by label, such as `drifted`. A resource's findings with equal titles count once."""
     labels: dict[object, str] = {}
     for update in outline.updates:
         if update.cause.kind in ("failed", "incomplete"):
@@ -201,7 +214,7 @@ def _get_change_label(outline: Outline, update: Update) -> str:
     if finding is None:
         return "to review"
     if finding.state is FindingState.RESOLVED and not update.cause.is_all_clear:
-        return "undone"  # Someone removed a value that a `by` rule hid, which is not good news.
+        return "undone"  # Someone removed a value that a `by` ignore rule expects, which is no fix.
     if finding.state is FindingState.RESOLVED:
         return "ended"
     return finding.state.value
@@ -216,7 +229,7 @@ def _count_worse_edits(scan: StackScan, severity: SeverityLevel | None) -> str:
 
 
 def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
-    """Return the sentence that all updates share, or else that of the first with a count of all."""
+    """Return a grouped alert's headline: the title that all updates share, or else the first with a count."""
     stacks = outline.stacks
     if outline.grouping == "deleted":
         names = ", ".join(format_name(stack.name, "a stack") for stack in stacks[:_MAX_STACK_NAMES])
@@ -235,7 +248,7 @@ def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBuilder) -> list[str]:
-    """List the sentences of the first cause. That of the leading finding comes first."""
+    """List the titles of the first cause's updates, or one name for the whole cause if they have none."""
     first = group[0]
     if first.stack is None and isinstance(first.item, Notice):
         return [update.item.message.rstrip(".") for update in group if isinstance(update.item, Notice)]
@@ -264,7 +277,7 @@ def _format_name(item: AlertFinding | ResourceResult) -> str:
 
 
 def _name_cause(cause: Cause) -> str:
-    """Like `format_cause`, for a subject. Whoever may tag a resource chooses a tag's key."""
+    """Like `format_cause`, but safe for a subject: anyone who may tag a resource can choose a tag's key."""
     if cause.category.startswith("Tags."):
         cause = cause._replace(category=format_property(cause.category))
     return format_cause(cause)

@@ -1,6 +1,8 @@
-"""Loads the findings and reports that the updates of a message are about.
+"""Loads from S3 the details that an alert prints but that its updates do not carry.
 
-A transient update has a `ConfirmedValue` as its `item`.
+An `Update` is kept small, because a fleet can have 100,000 of them. For example, a message covers a policy
+change in 2,000 stacks, but its alert has entries for at most 60. `AlertLoader` reads finding histories and
+reports only when they are asked for, and caches the last few.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ class _IndexedHistory(NamedTuple):
 
 @dataclass(frozen=True)
 class IndexedReport:
-    """A report in which findings can be looked up."""
+    """A scan's report, with an index of its findings by key."""
 
     stored: StoredReport
 
@@ -46,7 +48,7 @@ class IndexedReport:
 
 
 class AlertLoader:
-    """Loads objects on demand, because a message can be about thousands of stacks.
+    """Loads finding histories and reports on demand, because a message can be about thousands of stacks.
 
     A method returns None if S3 fails. The alert is then sent with less detail.
     """
@@ -64,11 +66,18 @@ class AlertLoader:
         return None
 
     def load_finding(self, update: Update) -> TrackedFinding | None:
-        """Return the finding that an update is about. A transient one is rated by its earlier value."""
+        """Return the finding that an update is about, or None if it is about none, as for a problem.
+
+        If the update is about a value that is already gone (its `item` is a `ConfirmedValue`), the returned
+        finding has the severity of that value.
+        """
         return self._get_finding(update)
 
     def load_report(self, stack: StackId, finding: TrackedFinding | None = None) -> IndexedReport | None:
-        """Return the last report that has an open finding, or else that of the stack's last scan."""
+        """Return the report of the last scan that saw `finding`, if it is open, or else of the last scan.
+
+        The two can differ, because a partial scan reports only the resources that it read.
+        """
         history = self.load_history(stack)
         if history is None or not history.updated_at:
             return None

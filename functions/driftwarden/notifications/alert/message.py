@@ -1,4 +1,9 @@
-"""An SNS message and its subject. The approval gate uses them too."""
+"""Defines an SNS message, and fits its subject into the 100 characters that SNS allows.
+
+Cutting a subject at its end could remove what happened. For example, in `HIGH [drift] Shop us-east-1: the
+table was deleted (Orders), 2 more`, a very long stack name is shortened in its middle first. If that is not
+enough, `2 more` is dropped, and then `(Orders)`. The approval gate's messages use this module too.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +29,13 @@ _NESTED_STACK_NAME: Final = re.compile(r"([A-Za-z0-9]+)NestedStack\1NestedStackR
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Alert:
-    """An SNS message with plain-text and JSON bodies, and attributes that SNS may drop.
+    """An SNS message that is ready to publish.
 
-    A list is sent as a `String.Array`.
+    Attributes:
+        text: The body for email.
+        json: The body for SQS, Lambda, HTTP and Firehose subscribers.
+        attributes: The message attributes for filter policies. A list is sent as a `String.Array`. SNS may
+            drop them on delivery, so the bodies must not depend on them.
     """
 
     subject: str
@@ -46,11 +55,12 @@ class Alert:
 
 
 class Headline(NamedTuple):
-    """The end of a subject, such as `the table was deleted (Orders), 2 more`.
+    """The part of a subject that says what happened, such as `the table was deleted (Orders), 2 more`.
 
     Attributes:
         detail: A resource or a cause. It follows `text` in parentheses, if there is room.
-        counts: What else the alert is about. It is left out before `detail`.
+        counts: What else the alert is about, such as `, 2 more`. If room is short, it is dropped before
+            `detail`.
     """
 
     text: str
@@ -59,11 +69,15 @@ class Headline(NamedTuple):
 
     @property
     def min_length(self) -> int:
-        """The characters that the first clause needs with the detail and the counts."""
+        """The length needed to show `detail` and `counts` after only the first clause of `text`."""
         return len(self._list_texts()[0] + self._format_detail() + self.counts)
 
     def format(self, limit: int = 255) -> str:
-        """Join the parts that fit in `limit` characters. The text loses its last clauses before it is cut."""
+        """Return the headline in at most `limit` characters.
+
+        The last clauses of `text` are dropped first, then `counts`, then `detail`. Only if the first clause
+        alone is too long is it cut, and ends with `...`.
+        """
         detail = self._format_detail()
         for end in (detail + self.counts, detail, self.counts, ""):
             for text in reversed(self._list_texts()):
@@ -71,7 +85,7 @@ class Headline(NamedTuple):
                     return text + end
         start = self.text[: max(limit - 3, 0)]
         words = start.rpartition(" ")[0]
-        if len(words) > len(start) / 2 and not words.endswith(":"):  # Otherwise the long word is the news.
+        if len(words) > len(start) / 2 and not words.endswith(":"):  # Else keep the cut word: it matters.
             start = words
         return f"{start}..."
 
@@ -90,10 +104,11 @@ def format_subject(level: str, kind: str, name: str, summary: Headline | str, lo
     Args:
         level: A severity, or `error`, `warning` or `info`.
         kind: The word in brackets, which is usually the alert's `kind` attribute.
-        name: The stack, fleet or account. It loses what the CDK repeats in a nested stack's name, and then
-            as much of its middle as needed.
-        summary: What happened. It is cut only to leave room for a long name.
-        location: The stack's region, if any, after its account where that is needed.
+        name: The stack, fleet or account. The part that the CDK repeats in a nested stack's name is removed.
+            A long name is shortened in its middle, but below 32 characters only to keep a label such as
+            `REOPENS ACCESS, undo:` visible.
+        summary: What happened. It is shortened if it does not fit after that.
+        location: The stack's region, if any, preceded by its account if the name alone is ambiguous.
     """
     if isinstance(summary, str):
         summary = Headline(summary)

@@ -1,7 +1,10 @@
-"""The lines of an alert before and after its entries.
+"""Writes the sentences before and after an alert's entries, which give the reader context.
 
-The `grouping` says why the updates share a message: an `inventory` has a fleet's first findings, and an
-`overflow` has those beyond an account's limit of alerts.
+An alert lists only what changed, so it can make a stack look healthier than it is. For example, an alert
+about a new tag ends with `Other open edits in this stack: 1 critical.`
+
+A message that combines many findings starts by saying why: it is a reminder, it has the results of a fleet's
+first scans (`inventory`), or it has what exceeds an account's limit of separate alerts (`overflow`).
 """
 
 from __future__ import annotations
@@ -28,7 +31,10 @@ _MAX_NAMES: Final = 3
 
 
 def list_introduction(outline: Outline, sender: str) -> list[str]:
-    """List the lines that say why the updates share a message."""
+    """List the opening lines of an inventory, overflow or reminder message. Other alerts have none.
+
+    `sender` is the name of the fleet, which an inventory prints.
+    """
     message = outline.message
     levels = format_levels(update.cause.level for update in outline.updates)
     total = f"{format_count(len(outline.updates), outline.update_noun)} ({levels})"
@@ -54,7 +60,7 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
 
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
-    """List the lines about what the entries do not show."""
+    """List the lines after the entries, such as other open edits, or which repeats go to the digest."""
     notes = [_describe_repeats(outline)]
     if scan := outline.single_stack_scan:
         sentences = (*notes, _count_other_findings(scan), _describe_conditions(scan, kind))
@@ -77,7 +83,7 @@ def format_extent(stacks: int, accounts: int) -> str:
 
 
 def _select_warnings(outline: Outline, scan: StackScan) -> list[str]:
-    """Return the last warnings, which name the buckets whose rules and acceptances applied."""
+    """Return the scan's last two warnings, which name the S3 objects whose rules and acceptances applied."""
     if all(update.cause.category == "stackFailed" for update in outline.updates):
         return []  # No rule is involved, and a warning would repeat the notice.
     return scan.report.warnings[-2:]

@@ -1,4 +1,9 @@
-"""Chooses what an alert shows: its causes, its leading finding, and the scan of its stack."""
+"""Decides what an alert is mainly about, so that its subject, text and commands agree.
+
+For example, a message has a changed tag and an open port in one stack. `Outline` sorts the port first and
+makes it the *leading finding*: the subject names the port, and the `accept` and `explain` commands have its
+id. For an alert about one stack, the outline also loads that stack's scan, to say what else is open.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +31,14 @@ from driftwarden.wording.description import describe_edits, find_edit
 
 @dataclass(frozen=True, kw_only=True)
 class StackScan:
-    """What the alert of a single stack says about that stack as a whole.
+    """The scan and the overall state of the stack, for an alert that is about a single stack.
 
     Attributes:
-        stored: The most recent report that has one of the message's open findings, or else the last one.
+        stored: The most recent report that has one of the message's open findings, or else the stack's last
+            report.
         other_open_findings: The open findings that the message is not about, most severe first.
-        incomplete_resources: Those with a gap that the user can clear, if the message is about that.
+        incomplete_resources: The resources that were not fully compared for a reason that the user can fix,
+            such as a denied read. Empty unless the message reports an incomplete scan.
     """
 
     history: FindingHistory
@@ -62,10 +69,10 @@ class StackScan:
 
 @dataclass(frozen=True)
 class Outline:
-    """A message in the order in which every output shows it.
+    """The findings, problems and notices of a message, in the order in which every format shows them.
 
     Attributes:
-        rule_file: The S3 URI of the rule file, if the message has its notices.
+        rule_file: The S3 URI of the rule file if the message has notices about that file, or else "".
     """
 
     message: Message
@@ -74,7 +81,7 @@ class Outline:
 
     @cached_property
     def grouping(self) -> Grouping:
-        """Why the updates share a message. `UNGROUPED` for the news of one stack or rule file."""
+        """Why the updates share a message. `UNGROUPED` for an ordinary alert about one stack or rule file."""
         if self.rule_file:
             return UNGROUPED
         if self.message.grouping:
@@ -85,14 +92,15 @@ class Outline:
 
     @property
     def is_grouped(self) -> bool:
-        """Whether the alert is laid out by cause, and not as the news of one stack or rule file."""
+        """Whether the alert has a heading for each cause, unlike the layout for one stack or rule file."""
         return self.grouping != UNGROUPED
 
     @cached_property
     def duplicate_closures(self) -> dict[Update, Update]:
-        """The ends of accepted or ignored findings that also have a notice, each with that notice.
+        """Maps each closure that duplicates a notice to that notice. The alert shows only the notice.
 
-        Both updates tell of the same acceptance or rule, so the alert shows only the notice.
+        Accepting or ignoring an open finding can yield two updates: the finding closes, and a notice says
+        that it is now suppressed.
         """
         accepted = [update for update in self.message.updates if update.cause.kind == "accepted"]
         replaced = {}
@@ -106,13 +114,13 @@ class Outline:
 
     @cached_property
     def causes(self) -> list[list[Update]]:
-        """The updates of each cause, with the most important cause first."""
+        """The updates grouped by `Cause`, with the most important group first."""
         distinct = (update for update in self.message.updates if update not in self.duplicate_closures)
         return sort_by_cause(distinct)
 
     @cached_property
     def updates(self) -> list[Update]:
-        """The updates of all causes."""
+        """All updates in display order, without `duplicate_closures`."""
         return [update for group in self.causes for update in group]
 
     @property
@@ -124,12 +132,16 @@ class Outline:
 
     @cached_property
     def stacks(self) -> list[StackId]:
-        """The stacks of all causes."""
+        """The stacks that the updates are about, each once, in display order."""
         return list_stacks(self.updates)
 
     @cached_property
     def leading_update(self) -> Update | None:
-        """The finding that the subject and the commands refer to, unless they are about something else."""
+        """The update about the finding that the subject names and that the commands act on.
+
+        It is None if the alert is mainly about something else, such as a failed scan, a deleted stack or a
+        fix.
+        """
         if self.single_stack_scan and (
             self.single_stack_scan.report.error or self.single_stack_scan.report.destroyed
         ):
@@ -148,13 +160,16 @@ class Outline:
 
     @property
     def is_inventory(self) -> bool:
-        """Whether a first scan found the leading finding. That is often the work of the stack's own tools."""
+        """Whether the finding in the subject was reported with the results of a fleet's first scans.
+
+        Such drift is often made by the stack's own automation, so the alert offers no revert for it.
+        """
         leading = self.leading_update
         return leading is not None and "inventory" in (self.grouping, leading.sent_alert.grouping)
 
     @cached_property
     def leading_siblings(self) -> list[Update]:
-        """The other updates of the leading finding's edit."""
+        """The updates about the other findings that belong to the same edit as the finding in the subject."""
         leading = self.leading_update
         if leading is None or (first := self.loader.load_finding(leading)) is None:
             return []
@@ -171,7 +186,7 @@ class Outline:
 
     @cached_property
     def single_stack_scan(self) -> StackScan | None:
-        """The stack of a message without a grouping, if its history and report can be loaded."""
+        """The scan of the alert's only stack. None for a grouped alert, or if it cannot be loaded."""
         if self.is_grouped or not self.stacks:
             return None
         stack = self.stacks[0]
@@ -209,6 +224,6 @@ class Outline:
                 continue
             if report := self.loader.load_report(stack, finding):
                 incomplete = filter(is_incomplete, report.stored.document.uncompared)
-                # A lasting outage must not push a possible lock-out off the list.
+                # A resource's own error may mean that its policy locks us out, so it precedes an outage.
                 return sorted(incomplete, key=has_own_gap, reverse=True)
         return []

@@ -1,4 +1,8 @@
-"""Renders an `AlertDocument` as the SNS message for the shared topic or that of an owner."""
+"""Renders an `AlertDocument` as an SNS message for the shared alerts topic or an owner's topic.
+
+One message serves every kind of subscriber. For example, Alice gets the plain text by email, and a ticket
+queue gets the JSON body, but only if its filter policy matches the attribute `severity = critical`.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from driftwarden.notifications.alert.text import format_alert_text
 
 
 def render_alert(document: AlertDocument) -> Alert:
-    """Return the subject, the email, the JSON body and the attributes."""
+    """Return the SNS message: the subject, the email text, the JSON body and the message attributes."""
     return Alert(
         subject=document.subject,
         text=format_alert_text(document),
@@ -18,7 +22,11 @@ def render_alert(document: AlertDocument) -> Alert:
 
 
 def build_attributes(document: AlertDocument) -> dict[str, str | list[str]]:
-    """Return the SNS message attributes. One that differs among the alert's stacks is a list."""
+    """Return the SNS message attributes, which subscription filter policies can match.
+
+    An attribute with several values, such as `stack` in an alert about three stacks, is a list. An attribute
+    without a value is omitted.
+    """
     groups = document.stacks
     candidates: dict[str, list[str | None]] = {
         "stack": [name for group in groups for name in group.names],

@@ -1,7 +1,8 @@
-"""Renders an `AlertDocument` as plain text that fits on a phone.
+"""Renders an `AlertDocument` as a plain-text email that is short enough to read on a phone.
 
-The text lists only what the alert is about, with one block for each of the first edits, and the names of the
-other high and critical ones. The JSON body and the report have the rest.
+For example, a stack has eight new edits. The email shows the first five in full, one block of lines each. It
+names any other high or critical edits, counts the rest, and ends with the commands. The JSON body and the
+report have more detail.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ def format_alert_text(document: AlertDocument) -> str:
 
 
 def format_body(document: AlertDocument) -> list[str]:
-    """List the lines about the findings and the stacks, without commands and links."""
+    """List the lines of the email up to its commands: the introduction, the entries and the notes."""
     if document.ignore_file:
         entries = _format_rule_changes(document)
     elif document.kind == "digest":
@@ -52,13 +53,16 @@ def format_body(document: AlertDocument) -> list[str]:
 
 
 def format_short_body(document: AlertDocument) -> list[str]:
-    """Like `format_body`, for chat and pagers if that is too long. Only the first edit has its details."""
+    """Return a shorter form of `format_body`, for chat and pager messages in which that does not fit.
+
+    Each edit gets one line, and only the first edit is also shown in detail.
+    """
     blocks = list_shown_blocks(document)
     names = [format_brief(block, names_stack=bool(document.grouping)) for block in blocks]
     names += format_more_edits(document)
     if not (blocks and blocks[0].entry and names[1:]):
         return format_body(document)
-    # A cut removes the end, so the first changed field comes before the other names.
+    # Truncation removes the end, so the first edit's changed field comes before the other edits.
     names[1:1] = [f"  {line}" for line in blocks[0].entry.findings[0].fields[:1]]
     if document.scan and document.scan.error:
         names[:0] = format_error(document.scan.error)
@@ -69,7 +73,7 @@ def format_short_body(document: AlertDocument) -> list[str]:
 
 
 def list_shown_blocks(document: AlertDocument) -> list[Block]:
-    """List the blocks that the text shows in detail."""
+    """List the edits, problems and notices that the email shows in detail, instead of naming or counting."""
     if document.ignore_file or document.kind == "digest":
         return []
     if document.grouping:
@@ -120,7 +124,10 @@ def _list_stack_blocks(document: AlertDocument) -> list[Block]:
 
 
 def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice) -> bool:
-    """Return whether an entry is a failed or incomplete scan whose error or gaps the text has."""
+    """Return whether an entry about a failed or incomplete scan would add nothing to the email.
+
+    The email already prints the scan's error and the resources that were not compared.
+    """
     if document.scan is None or not isinstance(entry, AlertNotice):
         return False
     if entry.kind == "failed":
@@ -131,7 +138,7 @@ def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice
 
 
 def _select_blocks(document: AlertDocument, blocks: list[Block]) -> list[Block]:
-    """Return the first blocks of each type of update. All types in `_NEW_OR_CHANGED` share one limit."""
+    """Return the blocks to show: five new or changed ones in total, and three of each other type."""
     selected = []
     counts: Counter[object] = Counter()
     for block in blocks:

@@ -1,4 +1,9 @@
-"""Lays out the entries of a grouped alert: a heading and a few examples for each cause."""
+"""Lays out the text of a grouped alert, with a heading and a few examples for each cause.
+
+Listing the same change for every stack would bury everything else. For example, a script changes a queue
+policy in 200 stacks. The email has the heading `HIGH: SQS::Queue Policy in 200 stacks of 3 accounts.`, five
+of the stacks as examples, and then `... and 195 more stacks.`
+"""
 
 from __future__ import annotations
 
@@ -29,14 +34,14 @@ from driftwarden.wording.description import describe_level
 from driftwarden.wording.display import format_levels
 
 _MAX_CAUSES: Final = 5
-"""The text has this many causes, or all critical ones if there are more."""
+"""The email shows this many causes, or more if needed to show every critical cause and stack deletion."""
 _EXAMPLES_BY_CAUSE_COUNT: Final = {1: 5, 2: 3, 3: 2}
 """The number of examples for each cause, by the number of causes shown. More causes get one each."""
 _NAME_LENGTH: Final = 80
 
 
 def format_causes(document: AlertDocument) -> list[str]:
-    """List the lines about the most important causes, and one that counts the others."""
+    """List the heading and examples of the most important causes, and a line that counts what is omitted."""
     rest = Counter(document.severities)
     shown: list[Block] = []
     texts = []
@@ -80,7 +85,7 @@ def _must_show(cause: AlertCause) -> bool:
 
 
 def _list_distinct(blocks: list[Block]) -> list[Block]:
-    """Keep one block for each stack and value."""
+    """Keep one block for each combination of stack and live value."""
     if not blocks[0].first.stack:
         return blocks
     groups = group_by(blocks, lambda block: (format_location(block.first), _identify_value(block)))
@@ -105,7 +110,7 @@ def _format_heading(cause: AlertCause) -> str:
 
 
 def _format_examples(examples: Sequence[Block], document: AlertDocument) -> list[str]:
-    """Show each example as an alert about its stack would, but briefly if it repeats the one before it."""
+    """Format each example in full, or briefly if it has the same value as the example before it."""
     lines = []
     previous = None
     for block in examples:
@@ -144,7 +149,10 @@ def _format_place(block: Block) -> str:
 
 
 def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause: bool) -> list[str]:
-    """Count what has no example. A deleted stack is also named. `format_more_edits` names the edits."""
+    """Return a line that counts the cause's stacks or updates that have no example, if one is needed.
+
+    Stacks are also named, unless the cause is drift or an acceptance: `format_more_edits` names those edits.
+    """
     entries = [block.first for block in examples]
     shown = {(entry.account, entry.region, entry.stack) for entry in entries if entry.stack}
     count = cause.stack_count - len(shown)

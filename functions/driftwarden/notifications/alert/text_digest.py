@@ -1,4 +1,9 @@
-"""Renders the lines of a digest as plain text."""
+"""Renders the daily digest as plain text, in sections that each show only their first few edits.
+
+For example, a job adds a tag to a queue. The section "Changes since the last digest" then has the line `LOW
+Queue (AWS::SQS::Queue jobs) in Shop: tag Cost was added; by role Tagger, found TIME`, followed by the
+finding's id. What does not fit is counted, and is left to the report.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ from driftwarden.wording.description import (
 
 
 class Section(NamedTuple):
-    """The title of a section in the email and on the page, and the most lines that the email shows."""
+    """A digest section's title, for the email and the page, and how many edits the email shows in it."""
 
     title: str
     max_lines: int
@@ -44,7 +49,7 @@ _MAX_SUMMARY_LENGTH: Final = 200
 
 
 def format_digest(document: AlertDocument) -> list[str]:
-    """List the first lines of each section, each followed by its findings' ids, and the problems."""
+    """List the lines of the email: the first edits of each section with their ids, then open problems."""
     texts: list[str] = []
     more = sum(document.omitted.values())
     for name, section in SECTIONS.items():
@@ -68,7 +73,10 @@ def format_digest(document: AlertDocument) -> list[str]:
 
 
 def describe_ended_edit(titles: Sequence[str], actions: Collection[DigestAction], reason: str) -> str:
-    """Return `has ended: TITLE; REASON`. An accepted or ignored value is still live, so it is not over."""
+    """Return `has ended: TITLE; REASON` for an edit whose findings have closed.
+
+    An accepted or ignored edit gets no `has ended`, because its value is still live.
+    """
     title = summarize_edit(titles)
     if "accepted" not in actions and "ignored" not in actions:
         title = describe_end(title)
@@ -118,7 +126,10 @@ def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
 
 
 def _format_found(lines: Sequence[AlertDigestLine]) -> str:
-    """A digest has the times of scans. Beside an author, a bare time would read as that of the write."""
+    """Return `found` and the time or period in which scans saw the changes.
+
+    Without `found`, a time next to a principal's name would be mistaken for the time of the API call.
+    """
     return f"found {format_period(min(line.first_at for line in lines), max(line.last_at for line in lines))}"
 
 
@@ -148,7 +159,7 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
 
 
 def _format_detail(line: AlertDigestLine) -> str:
-    """Return what the title of several lines does not say of this one."""
+    """Return the detail line for one finding of an edit, which adds to the shared title."""
     if line.fields:
         return "; ".join(line.fields)
     if line.section != "ends" and not line.omits_property:

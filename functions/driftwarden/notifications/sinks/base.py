@@ -1,7 +1,9 @@
-"""The base class of sinks, and batched delivery of finding updates.
+"""Sends changed findings in batches to a sink, which is an integration such as EventBridge or Security Hub.
 
-An update's fingerprint is a short text for what the sink was told. The caller stores it, so that the same
-update is not sent again.
+A sink should get each change once, even if some requests fail. For example, a scan has 25 new findings, and
+EventBridge accepts two batches of ten before a request fails. The caller stores a fingerprint (a short text
+that identifies the state that was sent) for each of those 20 findings, so the next scan sends only the other
+five.
 """
 
 from __future__ import annotations
@@ -36,7 +38,10 @@ class Sink(ABC):
     """Troubleshooting advice appended to delivery errors."""
 
     def get_refresh_period(self, document: ScanReport) -> str:
-        """Return a period label. All open findings are resent when it changes; empty means never."""
+        """Return a label for the current period, such as `2026-01`, or "" if findings never need resending.
+
+        Whenever the label changes, all open findings are sent again, so that the sink does not expire them.
+        """
         return ""
 
     def accepts(self, update: FindingUpdate) -> bool:
@@ -61,8 +66,9 @@ class DeliveryResult:
     """The outcome of sending updates to one sink.
 
     Attributes:
-        fingerprints: Fingerprints of the delivered updates, by finding key.
-        problem: Error message, if any. Not redacted.
+        fingerprints: By finding key, the fingerprint of each delivered update. Store them with
+            `mark_delivered`, so that those updates are not sent again.
+        problem: The error message, or "" if nothing failed. It is not redacted.
     """
 
     fingerprints: Mapping[str, str] = field(default_factory=dict)
@@ -72,9 +78,10 @@ class DeliveryResult:
 def send_updates(
     sink: Sink, history: StoredFacts[FindingHistory], report: StoredReport
 ) -> DeliveryResult | None:
-    """Send a sink its pending updates, stopping at the first failed request.
+    """Send a sink the findings that changed since it last received them, up to the first failed request.
 
-    Never raises, because the alerts are sent afterwards. An update that fails stays pending.
+    Never raises, because a broken sink must not stop the alerts, which are sent afterwards. The next scan
+    retries the updates that were not delivered.
 
     Args:
         sink: The destination.
@@ -82,7 +89,7 @@ def send_updates(
         report: The current scan's report, and its location if it was stored.
 
     Returns:
-        The result, including any error, or None if nothing was pending.
+        The result, including any error, or None if there was nothing to send.
     """
     period = sink.get_refresh_period(report.document)
     try:
@@ -110,11 +117,12 @@ def send_updates(
 
 
 class _SinkDelivery:
-    """Sends updates to one sink.
+    """Sends updates to one sink, and collects which of them were delivered.
 
     Attributes:
-        fingerprints: Those of the delivered updates, by finding key.
-        unformatted: The location and the error of each finding for which no entry could be built.
+        fingerprints: By finding key, the fingerprint of each delivered update.
+        unformatted: For each finding that could not be converted to the sink's format, its name and the
+            error.
     """
 
     def __init__(self, sink: Sink, report: StoredReport) -> None:

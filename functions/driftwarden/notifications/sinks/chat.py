@@ -1,7 +1,9 @@
 """Formats alerts for Amazon Q Developer in chat applications (Slack and Teams).
 
-The service drops SNS messages that do not match its schema. The schema and length limits are from "Custom
-notifications" in its Administrator Guide.
+The service drops SNS messages that do not match its schema, so it cannot use the email. For example, an alert
+about an open port becomes a JSON "custom notification": the subject is its title, the email's text is in a
+code block, and the commands are its next steps. The schema and length limits are from "Custom notifications"
+in the service's Administrator Guide.
 """
 
 from __future__ import annotations
@@ -28,9 +30,9 @@ _ESCAPES: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;
 def build_chat_message(document: AlertDocument) -> str:
     """Render an alert as custom notification JSON. Messages about the same stack share a thread."""
     title = _escape(document.subject)
-    # The revert of many findings is too long for a step. It comes before the entries, which may be cut.
+    # A revert command with many ids is too long for a step. It goes above the entries, which may be cut.
     long_commands = [step for step in document.next_steps if len(_escape(step)) > MAX_STEP_LENGTH]
-    # Without a pointer, a shorter command that may undo containment would look like the first.
+    # A note takes its place in the list. Otherwise a riskier revert would look like the first choice.
     moved = dict.fromkeys(long_commands, _MOVED)
     steps = dict.fromkeys(moved.get(step, step) for step in format_steps(document))
     text = "\n".join([*long_commands, *format_body(document)])
@@ -60,7 +62,11 @@ def build_chat_message(document: AlertDocument) -> str:
 
 
 def build_request_message(request: Alert, stack: StackId, show_command: str) -> str:
-    """Convert an approval request. A long one loses its end, which has the decision inputs."""
+    """Render a revert's approval request as custom notification JSON, in the thread of its stack.
+
+    A long request is truncated, which removes the inputs for approving or rejecting at its end. A note then
+    tells the reader to run `show_command`.
+    """
     note = f"This message shows only the start of the request. For the rest, run `{show_command}`."
     title = _escape(request.subject)
     content = {
@@ -77,7 +83,10 @@ def _get_thread_id(stack: StackId) -> str:
 
 
 def _format_block(text: str, note: str) -> str:
-    """Return a code block, in which a reason or a value cannot format anything. `note` follows a cut one."""
+    """Return text as a code block, so that untrusted values in it cannot act as Markdown.
+
+    If the text is too long, it is truncated and `note` follows the block.
+    """
     escaped = _escape(text)
     block = f"```{escaped[:_MAX_BLOCK_LENGTH]}```"
     if len(escaped) > _MAX_BLOCK_LENGTH:

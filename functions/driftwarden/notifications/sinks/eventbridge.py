@@ -1,6 +1,8 @@
-"""Sends an EventBridge event for each new, changed, accepted or resolved finding.
+"""Sends an EventBridge event for each new, changed, accepted or resolved finding, for use in automation.
 
-`make schemas` generates `finding.schema.json`, which describes the event's `detail`.
+For example, an EventBridge rule opens a ticket on `Finding New` for a changed queue policy, and closes the
+ticket on `Finding Resolved` with the same `finding.key`. `make schemas` generates `finding.schema.json`,
+which describes the event's `detail`.
 """
 
 from __future__ import annotations
@@ -41,10 +43,11 @@ _ARN_FIELDS: Final = 6
 class FindingDetail(JsonModel):
     """A finding in an EventBridge event. Timestamps are ISO 8601 in UTC.
 
-    `key` is stable across events, reports and sinks, and so is the shorter `id`, which commands accept.
-    The kinds `failed` and `incomplete` describe the scan instead of a resource. `state` is the lifecycle
-    state. `difference` shows the truncated recorded and live values, or the added and removed elements of a
-    long list. The `reason` of an accepted or ignored finding says by whom, why and until when.
+    `key` identifies the finding across events, reports and Security Hub. So does the shorter `id`, which CLI
+    commands accept. The kinds `failed` and `incomplete` describe the scan instead of a resource. `state` is
+    the lifecycle state, such as `new` or `resolved`. `rule` is the id of the severity rule. `difference`
+    shows the truncated expected and live values, or the added and removed elements of a long list. The
+    `reason` of an accepted or ignored finding says who suppressed it, why and until when.
     """
 
     key: str
@@ -111,7 +114,7 @@ class EventBridgeSink(Sink):
         }
 
     def build_entry(self, update: FindingUpdate, report: StoredReport) -> dict[str, Any]:
-        """Return an event. Strings are truncated to keep a batch below the 256 KB request limit."""
+        """Return a PutEvents entry. Strings are truncated to keep a batch below the 256 KB request limit."""
         document = report.document
         report_uri = None
         if report.location:

@@ -1,4 +1,8 @@
-"""Creates, updates and archives findings in AWS Security Hub CSPM under stable ids."""
+"""Mirrors findings into AWS Security Hub CSPM, so that a security team sees drift beside its other findings.
+
+For example, when port 22 is opened, a finding is imported into Security Hub. When the port is closed, the
+finding is imported again under the same id, which archives it instead of creating a duplicate.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,10 @@ class SecurityHubSink(Sink):
         self._region = region
 
     def get_refresh_period(self, document: ScanReport) -> str:
-        """Return the month of the scan. Security Hub deletes findings that are not updated for 90 days."""
+        """Return the month of the scan, so that open findings are resent monthly.
+
+        Security Hub deletes findings that are not updated for 90 days.
+        """
         return f"{document.finished_at:%Y-%m}"
 
     def accepts(self, update: FindingUpdate) -> bool:

@@ -1,6 +1,11 @@
-"""Publishes messages to SNS, relying on the topic's own encryption settings.
+"""Publishes messages to SNS, and makes sure that an alert is not lost on a topic without subscribers.
 
-Requests are retried, because a duplicate alert is better than a lost one.
+SNS accepts and discards a message that nobody subscribes to. For example, the first scan finds an open port
+before Alice has confirmed her email subscription. `publish_alert` then raises `NoSubscriber`, so the alert is
+not recorded as sent, and is retried until she has confirmed.
+
+Requests are retried, because a duplicate alert is better than a lost one. Encryption is left to the topic's
+own settings.
 """
 
 from __future__ import annotations
@@ -48,17 +53,20 @@ def publish_notification(clients: Clients, topic_arn: str, alert: Alert) -> None
 def publish_alert(
     clients: Clients, topic_arn: str, alert: Alert, owner: str = "", owner_topic_prefix: str = ""
 ) -> None:
-    """Publish an alert to the owner's topic if someone can receive it. SNS accepts and discards it otherwise.
+    """Publish an alert to its owner's SNS topic, or to the shared topic if the owner has none.
+
+    Nothing is published to a topic without a confirmed subscriber, because SNS would discard the alert.
 
     Args:
         clients: Clients for the topic's account.
-        topic_arn: Fallback topic, used if the owner is unknown or has no topic.
+        topic_arn: The shared topic, used if the owner is unknown or has no topic.
         alert: The alert.
-        owner: Selects the topic.
+        owner: The owner of the alert's stacks, such as a team, or "".
         owner_topic_prefix: Name prefix of the per-owner topics; empty if there are none.
 
     Raises:
-        NoSubscriber: The selected topic has no confirmed subscriber, or they could not be listed.
+        NoSubscriber: The selected topic has no confirmed subscriber. Also raised after publishing, if listing
+            the subscribers failed for a reason other than denied access.
         PublishError: sns:Publish failed.
         ConfigurationError: `topic_arn` is not an SNS topic ARN.
     """
@@ -78,7 +86,10 @@ def publish_alert(
 
 
 def has_owner_topic(clients: Clients, topic_arn: str, owner_topic_prefix: str, owner: str) -> bool:
-    """Return whether an owner has a topic, or may have one. The arguments are as for `publish_alert`."""
+    """Return whether an owner has an SNS topic. The arguments are as for `publish_alert`.
+
+    Only a `NotFound` error shows that the topic does not exist, so any other AWS error counts as yes.
+    """
     if not (owner and owner_topic_prefix):
         return False
     try:
@@ -96,7 +107,7 @@ def find_alerts_topic(clients: Clients, topic_arn: str, owner_topic_prefix: str,
 
 
 def get_owner_topic_prefix(deployment: str) -> str:
-    """Return the start of the names of a deployment's owner topics."""
+    """Return the name prefix of a Driftwarden deployment's per-owner SNS topics."""
     return f"{deployment}-alerts-"
 
 
@@ -114,9 +125,10 @@ def get_owner_topic_name(owner_topic_prefix: str, owner: str) -> str:
 
 
 def publish_to_chat(clients: Clients, topic_arn: str, text: str) -> bool:
-    """Publish one message body to all protocols, and return whether a subscriber is known to receive it.
+    """Publish a chat message, and return whether it counts as received by a subscriber.
 
-    Every deployment has the topic, so one without a subscriber is no error.
+    Every Driftwarden deployment has the chat topic, even if nobody uses chat. A topic without a subscriber is
+    therefore no error: nothing is published, and the result is False.
 
     Raises:
         PublishError: sns:Publish failed.
@@ -143,7 +155,11 @@ def is_confirmed(subscription: Mapping[str, str]) -> bool:
 
 
 def has_confirmed_subscriber(clients: Clients, topic_arn: str) -> bool:
-    """Return whether a message would reach someone. A denied check counts as yes, because a denial lasts."""
+    """Return whether an SNS topic has a confirmed subscriber. Errors from AWS are logged, and not raised.
+
+    If listing the subscribers is denied, the result is True: the denial will persist, so a caller that waited
+    for a subscriber would wait forever. Any other error gives False.
+    """
     try:
         return any(map(is_confirmed, iter_subscriptions(clients, topic_arn)))
     except AWS_ERRORS as error:
@@ -153,11 +169,12 @@ def has_confirmed_subscriber(clients: Clients, topic_arn: str) -> bool:
 
 @contextmanager
 def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
-    """Run the block, which publishes, unless the topic is known to have no confirmed subscriber.
+    """Run the `with` block, which publishes, unless the topic is known to have no confirmed subscriber.
 
     Raises:
-        NoSubscriber: Before the block, if there is none. After the block, if the check failed for another
-            reason than a denial. In both cases the alert stays due, so it is tried again later.
+        NoSubscriber: Instead of running the block, if there is no subscriber. After running it, if the check
+            failed for a reason other than denied access. Either way, the alert is not recorded as sent and
+            will be retried.
     """
     try:
         has_subscriber = any(map(is_confirmed, iter_subscriptions(clients, topic_arn)))
@@ -169,7 +186,7 @@ def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
             raise NoSubscriber(
                 f"The alert was published, but will be sent again, because Driftwarden {problem}."
             ) from error
-        # A denial lasts, so every scan would repeat the alert.
+        # Count the alert as sent. The denial will persist, so otherwise every scan would repeat the alert.
         log.warning(
             "The alert was published, but Driftwarden %s. Allow sns:ListSubscriptionsByTopic.", problem
         )

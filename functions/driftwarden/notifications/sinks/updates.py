@@ -1,7 +1,9 @@
-"""Computes the finding updates that a sink has not received yet.
+"""Works out which findings a sink, such as EventBridge, has not yet received in their current state.
 
-The history stores a fingerprint of the last update delivered to each sink, so failed updates are retried and
-successful ones are not repeated.
+For each sink, the finding history stores a fingerprint of what was last delivered about each finding. For
+example, a queue's timeout drifts to 60, and is sent as `new`. The next scan computes the same fingerprint and
+sends nothing. When the timeout becomes 90, the fingerprint differs, so the finding is sent as `changed`. A
+failed delivery stores no fingerprint, so it is retried.
 
 A tracked finding is the history's entry for a finding. A scan-health finding stands for a failed or
 incomplete scan, and has no resource.
@@ -31,7 +33,14 @@ _STATE_VALUES: Final = frozenset(state.value for state in FindingState)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FindingUpdate:
-    """A finding's change, to send to a sink. `fingerprint` is stored after delivery."""
+    """A change of one finding, to send to a sink.
+
+    Attributes:
+        finding: The finding as the scan reported it, or as rebuilt from the history if the report does not
+            list it.
+        tracked: The history's entry for the finding, with its state and who made the edit.
+        fingerprint: Stored after delivery, so that the same state is not sent again.
+    """
 
     change: UpdateKind
     finding: Finding
@@ -42,17 +51,19 @@ class FindingUpdate:
 def iter_pending_updates(
     stored: StoredFacts[FindingHistory], document: ScanReport, sink_name: str, refresh_period: str
 ) -> Iterator[FindingUpdate]:
-    """Yield a sink's pending updates: open findings by severity, then closed ones.
+    """Yield the updates that a sink has not received: open findings by severity, then closed findings.
 
-    A finding that a running deploy may explain is skipped. A new `refresh_period` makes every open
-    finding pending again, for sinks that expire findings.
+    A finding is skipped while a running stack update may explain it. A closure is sent only if the sink was
+    told that the finding is open. A new `refresh_period` makes every open finding pending again, for sinks
+    that expire findings.
     """
     history = close_if_destroyed(stored.content)
     delivered = history.sent.sinks.get(sink_name, {})
     reported = {document.get_key(finding): finding for finding in document.findings}
 
     findings = history.open_findings
-    # A sink that receives the end of an unsaved finding would not hear of its return.
+    # Closures wait until the history is saved. Otherwise the stored history would still say that the sink
+    # has the finding as open, and the sink would not be told if the drift returned.
     if stored.is_saved:
         findings.extend(finding for finding in history.findings if not finding.is_open)
 
@@ -103,14 +114,17 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
 
 
 def _compute_fingerprint(finding: TrackedFinding, refresh_period: str) -> str:
-    """Return a closed finding's state, or a text such as `high 2fa85535a67b who 2026-01-01T08:00:00Z`."""
+    """Return a text that changes whenever the sink must be sent the finding again.
+
+    That is the state of a closed finding, or a text such as `high 2fa85535a67b who 2026-01-01T08:00:00Z`.
+    """
     if not finding.is_open:
         return finding.state.value
     words = [finding.level.value, finding.live_hash[:12]]
     if finding.attribution.who:
-        # Finding the author, and each correction (`who1`, `who2`), sends the finding again.
+        # Learning who made the edit, and each correction (`who1`, `who2`), sends the finding again.
         words.append(f"who{finding.attribution.author_corrections or ''}")
-    # With `since`, a reopened finding is sent even if the delivery of its end was not recorded.
+    # With `since`, a reopened finding is sent even if the delivery of its closure was not recorded.
     words += [format_timestamp(finding.timeline.since), refresh_period]
     return " ".join(words).rstrip()
 
