@@ -289,7 +289,7 @@ def test_tag_added_without_a_capture_is_kept_without_removals(scenario: Scenario
     notification = scenario.operators.wait_for_notification("approvalRequested", scenario.refusals.run)
     assert notification.body["removals"] == []
     (listed,) = (item for item in notification.body["refused"] if item["logicalId"] == "Journal")
-    assert "the template does not declare it" in listed["reason"]
+    assert "the template does not declare the value" in listed["reason"]
     assert "Journal" in scenario.refusals.drifted
 
 

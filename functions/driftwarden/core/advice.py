@@ -6,7 +6,9 @@ again therefore repairs nothing, and no message may suggest it.
 
 from __future__ import annotations
 
+import re
 import shlex
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -17,9 +19,9 @@ PROPOSED_RULE_FILE: Final = "ignore.toml"
 """The local file that commands propose if there is no deployment. None loads it without `--ignore-file`."""
 
 NAME_DEPLOYMENT: Final = (
-    "To use a deployment, name it with --deployment, or its bucket with --control-bucket."
+    "To use a Driftwarden deployment, name it with --deployment, or its bucket with --control-bucket."
 )
-RESTORE_BY_HAND: Final = "restore the value in the AWS console or CLI"
+RESTORE_BY_HAND: Final = "restore the value manually in the AWS console or with the AWS CLI"
 DEPLOY_CHANGE: Final = "change a property of this resource in the template, then deploy"
 RESTORE_STATE: Final = "restore an earlier S3 version of state.json"
 CHECK_DECLARATION: Final = "check how the stack declares and records the resource"
@@ -31,6 +33,7 @@ DRIFT_AWARE_CHANGE_SET: Final = (
     "A change set with `--deployment-mode REVERT_DRIFT` may also recreate it, but acts on the whole stack: "
     "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"
 )
+_PLAIN_FIRST_WORD: Final = re.compile(r"^(?!cdkd)[a-z]+(?=[ ,']|$)")
 _REMOVE_AND_ADD: Final = "Remove it from the app and deploy, then add it back and deploy"
 
 
@@ -82,10 +85,21 @@ SOURCE_ADVICE: Final = {
         replace="change the property in the template and deploy, which may recreate the resource without "
         "its data",
         accept_prompt="Accept {values} of {stack}, without changing its template",
-        accepted="{stack}: {values} accepted. CloudFormation does not know the accepted values and "
-        "may overwrite them; to keep them, put them into the template",
+        accepted="{stack}: {values} accepted. CloudFormation does not know the accepted values and may "
+        "overwrite them. To keep them, put them into the template",
     ),
 }
+
+
+def join_reasons(reasons: Iterable[str]) -> str:
+    """Join lower-case reasons as sentences, so that the result can be embedded like a single reason.
+
+    Each reason after the first gets a capital letter, unless it starts with a name such as `iam:GetPolicy`.
+    The result has no final period. Empty reasons are skipped.
+    """
+    texts = [text.removesuffix(".") for text in reasons if text]
+    later = (_PLAIN_FIRST_WORD.sub(lambda word: word[0].capitalize(), text) for text in texts[1:])
+    return ". ".join([*texts[:1], *later])
 
 
 def format_cli_command(deployment: str, *arguments: str) -> str:

@@ -435,7 +435,7 @@ def test_edited_policy_of_another_stack_is_reported_but_never_removed(
     assert result.status == 1 and "is being deployed" in result.out
     owner.set_status("UPDATE_COMPLETE")
     assert run("drift", "Shop", "--strict").status == 1
-    assert "revert that stack" in run(*REVERT, "--strict").output
+    assert "Revert that stack instead" in run(*REVERT, "--strict").output
     assert get() == build_policy("sqs:*")
     run("drift", "Shop", "--strict", "--accept", "--yes")
     assert run("drift", "Shop", "--strict").status == 0
@@ -611,4 +611,4 @@ def test_value_that_was_accepted_after_the_plan_is_not_called_reverted(
 
     monkeypatch.setattr(ConsoleOutput, "confirm", accept_and_confirm)
     result = run("drift", "Shop", "--revert")
-    assert result.status == 2 and "was not reverted: it has the same value" in result.output
+    assert result.status == 2 and "was not reverted: it still has the drifted value" in result.output

@@ -45,7 +45,7 @@ def test_revert_of_the_stack_leaves_the_path_alone_and_says_so(gate: GateHarness
     assert approve_and_execute(gate)["ending"] == "reverted"
     assert gate.calls.writes == ["SetQueueAttributes returns"]
     message = gate.harness.alerts()[0]["Message"]
-    assert "an ignore rule leaves this path to a tool's role" in message
+    assert "an ignore rule allows an automated role to change this property" in message
     assert f"request the finding {get_id('Orders')}" in message
 
 

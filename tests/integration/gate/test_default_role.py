@@ -140,7 +140,7 @@ def test_value_that_names_a_deleted_resource_is_refused(cloud: Cloud) -> None:
     approved = open_request(cloud.gate, findings=findings)
     cloud.gate.decide(approved)
     cloud.gate.harness.sqs.delete_queue(QueueUrl=url)
-    assert "names Orders, which was deleted" in cloud.gate.plan(findings=findings)["why"]
+    assert "refers to Orders, which was deleted" in cloud.gate.plan(findings=findings)["why"]
     cloud.gate.calls.recorded.clear()
     assert cloud.gate.execute(approved)["results"] == {"changedSincePlanned": 1}
     assert cloud.list_writes() == []
@@ -379,7 +379,7 @@ def test_planner_and_executor_each_check_that_an_imported_grant_was_deployed(clo
     history = History(cloud.cfn.deploy("Shop", {"It": (kind, name, claim)})).adopt(claim)
     ids = pick(cloud.scan(), "Policies")
     refused = gate.plan(findings=ids)
-    assert (refused["outcome"], "to apply it, deploy" in refused["why"]) == ("nothingRevertible", True)
+    assert (refused["outcome"], "To grant the access" in refused["why"]) == ("nothingRevertible", True)
     history.update(plain).update(claim)
     plan = open_request(gate, findings=ids)
     gate.decide(plan)

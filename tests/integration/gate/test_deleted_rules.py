@@ -25,7 +25,7 @@ from tests.support.scanners import make_record
 __all__ = ["stack"]
 
 EVERYONE = "0.0.0.0/0"
-NEW_ID = "the restored rule has a new id"
+NEW_ID = "restored security group rule has a new id"
 BOTH_TOOLS = pytest.mark.parametrize("stack", ["gate cloudformation", "cli cdkd"], indirect=True)
 
 
@@ -105,7 +105,7 @@ def test_rule_whose_port_was_opened_to_everyone_comes_back(stack: Stack) -> None
     assert database.list_peers() == [database.app]
     assert text.count(NEW_ID) == 2  # In the plan, and in the outcome.
     assert "neither" not in text
-    assert "revert that resource instead" not in text
+    assert "Revert that resource instead" not in text
     assert stack.deploy() == []
 
 
@@ -186,7 +186,7 @@ def test_rule_from_a_deleted_group_is_refused_before_the_approval(stack: Stack) 
     database.revoke()
     database.ec2.delete_security_group(GroupId=database.app)
     plan = stack.gate.plan(findings=[database.find_id("AppToDb")])
-    assert f"the group {database.app} was deleted" in plan["why"]
+    assert f"the security group {database.app} was deleted" in plan["why"]
 
 
 @pytest.mark.parametrize("direction", ["Ingress", "Egress"])

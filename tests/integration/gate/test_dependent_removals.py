@@ -23,7 +23,7 @@ def test_replacement_stays_if_the_deleted_policy_is_not_put_back(stack: Stack) -
     stack.declare_policy("Role")
     text = stack.revert("PutRolePolicy")
     assert (stack.list_policies(), stack.list_policies("Other")) == (["fix"], [])
-    assert "Policies.fix was kept, because it may replace App, which was not put back" in text
+    assert "Policies.fix was kept, because it may have replaced App, which was not restored" in text
     assert "PutRolePolicy failed with AccessDenied" in text
 
 
@@ -65,7 +65,7 @@ def test_managed_policy_is_detached_after_the_inline_one_is_put_back(
 ) -> None:
     stack.add_role("Role", {}, Policies=[{"PolicyName": "app", "PolicyDocument": APP}])
     stack.create_managed_policy("fix", attach_to="Role")
-    assert ("was kept, because it may replace Role.Policies" in stack.revert(*denied)) == bool(denied)
+    assert ("was kept, because it may have replaced Role.Policies" in stack.revert(*denied)) == bool(denied)
     assert stack.list_policies() == left
 
 
@@ -107,7 +107,7 @@ def test_grant_stays_if_the_key_policy_is_not_put_back(stack: Stack) -> None:
     key = kms.create_key(Policy=json.dumps(build_policy("kms:Describe*")))["KeyMetadata"]["KeyId"]
     kms.create_grant(KeyId=key, GranteePrincipal=f"arn:aws:iam::{ACCOUNT}:role/app", Operations=["Decrypt"])
     stack.declare("Key", "KMS::Key", key, KeyPolicy=build_policy("kms:*"))
-    assert "may replace Key.KeyPolicy" in stack.revert("PutKeyPolicy")
+    assert "may have replaced Key.KeyPolicy" in stack.revert("PutKeyPolicy")
     assert kms.list_grants(KeyId=key)["Grants"]
 
 
@@ -145,7 +145,7 @@ def test_added_authorizer_stays_while_a_route_uses_it(stack: Stack, monkeypatch:
     monkeypatch.setattr(
         stack.gate.states, "handle_request", lambda name, params: responses.get(name) or handle(name, params)
     )
-    assert "may replace Route.AuthorizerId" in stack.revert("UpdateRoute")
+    assert "may have replaced Route.AuthorizerId" in stack.revert("UpdateRoute")
 
 
 class TestUnrelatedFailure:
@@ -187,6 +187,6 @@ class TestUnrelatedFailure:
             "SecurityGroupEgress": [{"IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}],
         }
         stack.declare("Group", "EC2::SecurityGroup", group, GroupDescription="web", **declared)
-        assert "may replace Group.SecurityGroupIngress" in stack.revert("AuthorizeSecurityGroupIngress")
+        assert "may have replaced Group.SecurityGroupIngress" in stack.revert("AuthorizeSecurityGroupIngress")
         (live,) = ec2.describe_security_groups(GroupIds=[group])["SecurityGroups"]
         assert (len(live["IpPermissions"]), len(live["IpPermissionsEgress"])) == (1, 1)

@@ -210,7 +210,7 @@ def test_revert_is_refused_if_it_would_duplicate_a_rule(cloud: Cloud) -> None:
     assert list(cloud.scan()) == ["Db:Rule"]
     refusal = cloud.gate.plan(findings=cloud.get_offered_ids())
     assert duplicate in refusal["why"]
-    assert "nothing was sent" not in run("drift", "Shop", "--revert", "--yes").out
+    assert "nothing was sent" not in run("drift", "Shop", "--revert", "--yes").out.lower()
     assert rule.read()["FromPort"] == 22
 
 

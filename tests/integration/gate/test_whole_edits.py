@@ -24,7 +24,7 @@ __all__ = ["stack"]
 
 BOTH_TOOLS = pytest.mark.parametrize("stack", ["gate cloudformation", "cli cdkd"], indirect=True)
 OWN, EVERYONE = "10.0.0.0/16", "0.0.0.0/0"
-HALF = "this may undo only half of an edit"
+HALF = "revert may undo only half of an edit"
 
 
 class Group:
@@ -108,7 +108,7 @@ def test_widened_rule_gets_its_declared_source_back(stack: Stack) -> None:
     group.widen()
     text = follow_alert(stack)
     assert group.list_rules() == [(5432, OWN)]
-    assert f'the same edit: SecurityGroupIngress."tcp:5432:{OWN}"' in text
+    assert f'plan also reverts SecurityGroupIngress."tcp:5432:{OWN}"' in text
     assert HALF not in text
 
 
@@ -119,8 +119,9 @@ def test_port_that_was_closed_beside_an_opened_one_stays_closed(stack: Stack) ->
     group.allow(3389, EVERYONE)
     text = follow_alert(stack)
     assert group.list_rules() == []
-    assert f"{HALF}. The resource is left with no SecurityGroupIngress." in text
-    assert "may be containment" in text
+    assert HALF in text
+    assert "The resource is left with no SecurityGroupIngress." in text
+    assert "may be a hotfix or incident response" in text
 
 
 @BOTH_TOOLS
@@ -131,7 +132,7 @@ def test_source_that_an_earlier_scan_found_closed_stays_closed(stack: Stack) -> 
         scan(stack)
         clock.shift(60)
         group.allow(5432, EVERYONE)
-        assert "it was found at another time, and an author is not known" in follow_alert(stack)
+        assert "the two edits were found at different times, and it is not known" in follow_alert(stack)
     assert group.list_rules() == []
 
 
@@ -166,7 +167,9 @@ def test_revert_of_a_stack_puts_back_only_a_replaced_source(stack: Stack, *, is_
     else:
         text = approve(stack, removals=True)
     assert group.list_rules() == [(5432, OWN)] * is_one_edit
-    expected = "nobody removed it to contain an incident" if is_one_edit else "its removal may be containment"
+    expected = (
+        "nobody removed it to contain an incident" if is_one_edit else "may have been removed to contain"
+    )
     assert expected in " ".join(text.split())
 
 
@@ -192,7 +195,7 @@ def test_drift_on_a_linked_resource_is_in_the_plan_and_in_the_outcome(stack: Sta
         plan, _, outcome = text.partition("Still drifted")
     else:
         plan, outcome = approve(stack, findings=[ids["Orders"]]), get_last_email(gate)[1]
-    assert "check that it works with the reverted values: Dead:DelaySeconds (medium)" in plan
+    assert "Dead:DelaySeconds (medium). Check that the reverted values work with that drift" in plan
     assert "DelaySeconds changed from 1 to 7 (Dead)" in plan
     assert "DelaySeconds" in outcome
     assert "Returns" not in plan + outcome
@@ -270,7 +273,7 @@ def test_walk_through_does_not_ask_about_a_partner_that_awaits_approval(
     monkeypatch.setattr(ApprovalClient, "from_deployment", lambda *_: client)
     command = ["drift", "Shop", "--source", stack.source, "--reports-bucket", "reports", "--interactive"]
     result = invoke_on_terminal(command, ["r", "undo", "y"])
-    assert "Db: WARNING: also reverted" in result.out
+    assert "Db: WARNING: this plan also reverts" in result.out
     assert "Done: 2 sent for approval." in result.out
 
 
@@ -317,4 +320,5 @@ def test_refusal_names_the_half_to_revert_first(stack: Stack) -> None:
     events.put_rule(Name="nightly", EventPattern='{"source": ["aws.s3"]}')
     command = find_offer(stack)
     why = stack.gate.plan(findings=command[2 : command.index("--reason")])["why"]
-    assert "revert it first: ScheduleExpression" in why
+    assert "depends on the drifted value of ScheduleExpression" in why
+    assert "Revert that edit first" in why

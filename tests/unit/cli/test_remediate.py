@@ -63,7 +63,7 @@ def test_revert_restores_recorded_value(run: CliRunner) -> None:
     url = create_drifted_stack()
     result = run("drift", "Shop", "--revert", "--yes")
     (note,) = result.err.splitlines()
-    assert (result.status, note.startswith("No deployment was found")) == (0, True)
+    assert (result.status, note.startswith("No Driftwarden deployment was found")) == (0, True)
     assert get_visibility_timeout(url) == "60"
     assert "+/- VisibilityTimeout: 77 -> 60" in result.out
     assert "✓ Shop/Queue (AWS::SQS::Queue): reverted" in result.out
@@ -83,7 +83,7 @@ def test_accept_records_live_value(run: CliRunner) -> None:
     url = create_drifted_stack()
     result = run("drift", "Shop", "--accept", "-y")
     (note,) = result.err.splitlines()
-    assert (result.status, note.startswith("No deployment was found")) == (0, True)
+    assert (result.status, note.startswith("No Driftwarden deployment was found")) == (0, True)
     assert get_visibility_timeout(url) == "77"
     assert read_object()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
     assert "✓ State updated" in result.out
@@ -198,7 +198,7 @@ def test_a_deleted_resource_keeps_its_record(run: CliRunner) -> None:
     boto3.client("sqs").delete_queue(QueueUrl=deleted_url)
     result = run("drift", "Shop", "--accept", "--yes")
     assert result.status == 0
-    assert "deleted in AWS; its record is kept" in result.out
+    assert "deleted in AWS, and remains in the stack's state" in result.out
     assert read_object()["resources"]["Gone"] == build_queue_state(deleted_url)
     assert read_object()["resources"]["Queue"]["properties"] == {"VisibilityTimeout": 77}
 
@@ -445,10 +445,7 @@ def test_does_not_revert_a_value_that_another_stack_declares(
     put_state("Barn", {"Same": build_queue_state(url, VisibilityTimeout=60)})
     set_stdin("n\n")
     output = run("drift", "--all", "--revert").out
-    assert (
-        "conflict: stack Shed declares the live value of VisibilityTimeout for the same resource (Mine)"
-        in output
-    )
+    assert "stack Shed declares the live value of VisibilityTimeout for the same resource (Mine)" in output
     assert "stack Barn declares" not in output
     assert get_visibility_timeout(url) == "77"
     run("drift", "Shop", "Shed", "--revert", "--yes", "--only", "Queue")
@@ -475,4 +472,4 @@ def test_revert_that_sends_no_request_is_not_applied(run: CliRunner, monkeypatch
     create_drifted_stack()
     monkeypatch.setattr("driftwarden.remediation.write.writes._run_writes", lambda _: None)
     result = run("drift", "Shop", "--revert", "--yes")
-    assert (result.status, "no request can make this change" in result.out) == (2, True)
+    assert (result.status, "no API request that can make this change" in result.out) == (2, True)

@@ -102,6 +102,19 @@ def test_subject_keeps_the_start_of_a_long_word() -> None:
     assert "undo: Ingress" in build_email(make_document(step, stack="S" * 40)).subject
 
 
+def test_subject_shortens_a_long_path_and_keeps_the_verb() -> None:
+    step = make_step(reopens_access=True, summary="SecurityGroupIngress.tcp:22:198.51.100.7/32 was removed")
+    subject = build_email(make_document(step)).subject
+    assert subject.endswith("REOPENS ACCESS, undo: Security...2:198.51.100.7/32 was removed")
+
+
+@pytest.mark.parametrize("output", ["email", "show", "request"])
+def test_mark_is_explained_only_where_it_is_shown(output: str) -> None:
+    assert "REOPENS ACCESS labels a write that may allow access" in render(INCIDENT, output)
+    assert "RESTARTS" not in render(INCIDENT, output)
+    assert "labels a write" not in render(make_document(ADMIN), output)
+
+
 def test_review_starts_with_the_edits_and_each_warning_stands_alone() -> None:
     summary = review(INCIDENT)
     assert list(summary)[:5] == ["title", "edits", "warnings", "removals", "resources"]
@@ -109,7 +122,7 @@ def test_review_starts_with_the_edits_and_each_warning_stands_alone() -> None:
     assert summary["warnings"][0]["edit"] == summary["edits"][0] == "LOW  the job was stopped (Job)"
     assert summary["staying"] == ["LOW  tag a was added (Job)"]
     for warnings in (summary["warnings"], json.loads(build_email(INCIDENT).json)["warnings"]):
-        assert warnings[0]["warning"] == "[HIGH] if Tags.by is removed: it can be called"
+        assert warnings[0]["warning"] == "[HIGH] If Tags.by is removed: it can be called"
 
 
 def test_review_of_an_earlier_deployment_is_printed() -> None:
@@ -134,10 +147,10 @@ def test_warnings_of_one_resource_are_under_their_own_edits() -> None:
     ]
     assert lines == [
         "A: 9 -> 1",
-        "WARNING: same; it restarts",
+        "WARNING: same. It restarts.",
         "B: 9 -> 1",
         "D: 9 -> 1",
-        "WARNING: if B is reverted: same",
+        "WARNING: If B is reverted: same",
         "C: 9 -> 1",
         "WARNING: half of C",
     ]
@@ -158,7 +171,7 @@ def test_short_email_keeps_the_marked_edit_and_the_warning_of_an_omitted_edit(
     marked = make_resource("Job", changes=[*changes, make_change("Off", restarts=True, concern="it runs")])
     text = render(make_document(*others, make_step("Last", warnings=["data is lost"]), marked), "email")
     assert "Off: 9 -> 1\n  WARNING: RESTARTS: it runs\n" in text
-    assert "\nLast: WARNING: if DelaySeconds is reverted: data is lost\n" in text
+    assert "\nLast: WARNING: If DelaySeconds is reverted: data is lost\n" in text
     assert "Last (AWS" not in text
 
 

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Final, Self
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.findings import Finding
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.redacted import PrintedPath
@@ -15,8 +16,8 @@ from driftwarden.remediation.model.plan import PlanContent, PlannedResource, Rem
 from driftwarden.remediation.model.status import RevertStatus
 
 STATE_CHANGED_REASON: Final = (
-    "it matches the state and nothing was sent, but the state was written since the plan was made and "
-    "may no longer have the planned values"
+    "nothing was sent, because the resource matches the stack's state. However, the state was written since "
+    "the plan was made and may no longer have the planned values. Check the resource's live values"
 )
 """Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
 _STATUS_ORDER: Final = tuple(RevertStatus)
@@ -46,8 +47,7 @@ class RevertResult:
     def add_note(self, status: RevertStatus, text: str) -> Self:
         """Return the result with `text` added to its reason, and the worse of the two statuses."""
         worst = max(self.status, status, key=_STATUS_ORDER.index)
-        reason = "; ".join(part for part in (self.reason, text) if part)
-        return replace(self, status=worst, reason=reason)
+        return replace(self, status=worst, reason=join_reasons([self.reason, text]))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

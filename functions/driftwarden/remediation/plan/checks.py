@@ -63,7 +63,10 @@ class ResourceChecks:
             return ""
         for other in recreation.requires(self.result.record, self.scanner.context):
             if not self.only.names(other.logical_id, ()) and self.deletions.is_deleted(other.logical_id):
-                return f"it needs {other.logical_id}, which was deleted; select both, or restore that first"
+                return (
+                    f"this resource depends on {other.logical_id}, which was deleted. Select both resources "
+                    f"for the revert, or restore {other.logical_id} first"
+                )
         return ""
 
     def find_undeployed_grant(self, difference: Difference) -> str:

@@ -29,7 +29,7 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
     if reason or isinstance(removal, str):
         return RemovalMethod(cannot=reason)
     if addition.child is None:
-        return RemovalMethod(cannot="its definition could not be read")
+        return RemovalMethod(cannot="the added resource's definition could not be read. Remove it manually")
 
     # The request templates take their parameters from `child`.
     update = UpdateContext(read.refresh(), sender=DryRunSender(), desired={}, live={}, drifted=frozenset())

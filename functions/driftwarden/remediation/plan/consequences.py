@@ -54,10 +54,14 @@ class Reason(NamedTuple):
 
 
 _LOST_VALUE: Final = Reason(
-    "a masked value is lost, because no copy of it is kept; save it first if it is needed",
+    "a masked value is lost, because Driftwarden keeps no copy of it. If you may still need the live value, "
+    "save it before the revert",
     SeverityLevel.MEDIUM,
 )
-_TEMPLATE_MISMATCH: Final = "template mismatch; a deploy left this value in place"
+_TEMPLATE_MISMATCH: Final = (
+    "this is a template mismatch: a stack update left the live value in place, although it differs from the "
+    "template"
+)
 
 
 @dataclass(frozen=True, slots=True)

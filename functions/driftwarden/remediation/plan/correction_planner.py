@@ -110,9 +110,10 @@ class CorrectionPlanner:
                 correction, defaults=[initial[key] for key in index_entries(removed) if key in initial]
             )
             if not correction.defaults:
-                return RemovalAttempt(
-                    RemovalMethod(cannot=f"the attribute's default is unknown; {RESTORE_BY_HAND}")
+                reason = (
+                    f"the attribute cannot be unset, and its default is unknown. Instead, {RESTORE_BY_HAND}"
                 )
+                return RemovalAttempt(RemovalMethod(cannot=reason))
 
         # If AWS cannot unset the value, try to write its default instead.
         trial = self._simulate(correction)
@@ -142,7 +143,7 @@ class CorrectionPlanner:
             if not blocker:
                 break
             last = remaining.pop()
-            reason = f"together with the other removals, {blocker.reason}"
+            reason = f"the value can be removed alone, but together with the other removals, {blocker.reason}"
             refused[last] = blocker._replace(reason=reason).to_removal()
         return refused
 
@@ -171,13 +172,18 @@ class CorrectionPlanner:
         if reason := self._find_held_data(change, desired):
             return reason
         if is_unset(removed):
-            return "AWS services wrote these tags"
+            return "AWS services wrote these tags, and a revert never removes such tags"
         if isinstance(change.expected, list) and change.expected:
-            return "it is nested in a list element that the template declares; remove it by hand"
+            return (
+                "the value is nested in a list element that the template declares. Remove the value manually"
+            )
         if is_policy(try_parse_json(change.live)) and _is_service_policy(try_parse_json(change.live)):
-            return "an AWS service wrote this policy"
+            return "an AWS service wrote this policy and may need it. If it does not, remove it manually"
         if prop.create_only:
-            return f"{format_path(change.printed_path)} can only be set when the resource is created"
+            return (
+                f"{format_path(change.printed_path)} can only be set when the resource is created, and a "
+                "revert never replaces a resource"
+            )
         return ""
 
     def _find_held_data(self, change: Difference, desired: DesiredProperties) -> str:

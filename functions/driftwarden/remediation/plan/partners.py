@@ -51,20 +51,24 @@ HistoryLoader: TypeAlias = Callable[[], FindingHistory]
 class PartnerExclusion(StrEnum):
     """Why a partner does not join. Each value is a clause that follows "because"."""
 
-    ACCEPTED = "it is accepted"
-    IGNORED = "an ignore rule covers it"
-    DEPLOYED = "a deploy set its value"
-    UNKNOWN_ACCEPTANCES = "the accepted values could not be loaded, and it may be one of them"
-    MANAGED_POLICY = "a managed policy is attached again only on request"
-    NOT_REMOVED = "it was changed rather than removed"
-    UNUSABLE_HISTORY = "the finding history, which has its author, could not be read"
-    OTHER_AUTHOR = "it may have another author"
-    FOUND_APART = "it was found at another time, and an author is not known"
-    FIRST_SCAN = "both edits are older than the first scan, and an author is not known"
-    NOT_WRITABLE = "this revert cannot write it"
-    REQUEST_REFUSED = "the requested value cannot be written"
-    GUARDED = "its revert needs a review"
-    LEFT_OUT = "this plan leaves it out"
+    ACCEPTED = "that drift was accepted"
+    IGNORED = "an ignore rule suppresses that drift"
+    DEPLOYED = "a stack update set the live value"
+    UNKNOWN_ACCEPTANCES = "the accepted values could not be loaded, and that drift may have been accepted"
+    MANAGED_POLICY = "a managed policy is attached again only if its own finding is requested"
+    NOT_REMOVED = "it was changed rather than removed, which may be a separate edit"
+    UNUSABLE_HISTORY = "the finding history, which shows who made each edit, could not be read"
+    OTHER_AUTHOR = "the two edits may have been made by different principals"
+    FOUND_APART = (
+        "the two edits were found at different times, and it is not known whether one principal made both"
+    )
+    FIRST_SCAN = (
+        "the two edits are older than the first scan, and it is not known whether one principal made both"
+    )
+    NOT_WRITABLE = "this revert cannot write the expected value"
+    REQUEST_REFUSED = "the requested revert was refused"
+    GUARDED = "reverting that drift needs a separate review"
+    LEFT_OUT = "this plan leaves that drift out"
 
 
 _SUPPRESSION_EXCLUSIONS: Final = {
@@ -177,7 +181,7 @@ def guard_separate_put_backs(
 
     checked = _exclude_by_history(partners, load_history)
     safeguards = {
-        key: f"its removal may be containment ({same[0].reason})"
+        key: f"the value may have been removed to contain an incident ({same[0].reason})"
         for key, same in group_by(checked, lambda p: ItemKey(p.finding.logical_id, p.finding.path)).items()
         if all(partner.exclusion for partner in same)
     }

@@ -24,10 +24,13 @@ from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.scan.resource.result import ResourceScanResult
 
 _NEEDS_OTHER_DOCUMENT: Final = (
-    "a revert writes one document, and another copy of this policy needs a different one; revert again "
-    "afterwards"
+    "IAM stores a copy of this policy in each role, user or group, and the drifted copies need different "
+    "documents. A revert writes only one document, so revert again afterwards for this copy"
 )
-_NO_DOCUMENT: Final = f"the declared policy has an unknown value, and no copy is intact; {RESTORE_BY_HAND}"
+_NO_DOCUMENT: Final = (
+    "the declared policy contains a value that Driftwarden does not know, and no role, user or group has an "
+    f"unedited copy of the policy to take it from. Instead, {RESTORE_BY_HAND}"
+)
 
 
 def select_copies(result: ResourceScanResult, selected: Sequence[Difference]) -> ResourceScanResult:

@@ -52,8 +52,8 @@ def list_replacement_warnings(write: ItemWrite) -> list[UpdateWarning]:
             continue  # The type knows how the property is updated in place.
         if pattern[0] in names and differs_at(write.after.values, write.live, pattern):
             text = (
-                f"AWS may reject the write, because some changes of {format_path(pattern)} need a "
-                "replacement, which a revert never makes"
+                f"AWS may reject the write, because some changes of {format_path(pattern)} require "
+                "replacing the resource, which a revert never does"
             )
             warnings.append(UpdateWarning(text, pattern))
     return warnings

@@ -48,8 +48,8 @@ class DeletionChecker:
         if not deleted:
             return ""
         return (
-            f"the expected value names {', '.join(deleted)}, which was deleted; recreate that first, or "
-            "change the template"
+            f"the expected value refers to {', '.join(deleted)}, which was deleted. Recreate the deleted "
+            "resource first, or change the template"
         )
 
     def is_deleted(self, logical_id: str) -> bool:

@@ -31,7 +31,9 @@ log = logging.getLogger(__name__)
 _Origin: TypeAlias = tuple[ResourceState, PropertyPath]
 """A declaration from which a written value comes."""
 _REFUSAL: Final = (
-    "this would grant access that may never have been deployed: {}; to apply it, deploy a change to it"
+    "the revert would grant access that may never have been deployed, because a resource import records a "
+    "template without applying it. {}. To grant the access, change the value in the template and deploy the "
+    "stack"
 )
 
 
@@ -50,14 +52,16 @@ def find_import_refusal(
         for imported, path in origins:
             if not _was_deployed(scanner, imported, path, write.live):
                 return _REFUSAL.format(
-                    f"CloudFormation imported {imported.logical_id}, and its events show no later update of "
-                    f"this value of {path[0]}"
+                    f"CloudFormation imported {imported.logical_id}, and the stack's events show no later "
+                    f"update of this value of {path[0]}"
                 )
     except StateError as error:
-        return _REFUSAL.format(f"an import cannot be ruled out ({error})")
+        return _REFUSAL.format(f"An import cannot be ruled out ({error})")
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         fault = log_internal_error(log, f"checking the history of {record.logical_id} failed", error)
-        return _REFUSAL.format(f"a value has an unexpected shape ({fault})")
+        return _REFUSAL.format(
+            f"The check for an import failed on a value with an unexpected shape ({fault})"
+        )
     return ""
 
 

@@ -44,7 +44,7 @@ _DENIES: Final = Safeguard(
     "denial",
     "the revert removes a block on access",
     SeverityLevel.HIGH,
-    "blocked access is possible again",
+    "blocked access is possible again. Check that nobody added the block to contain an incident",
     reopens_access=True,
     restates=("A-BOUND", "A-DENY", "P-PAB", "P-WAF-RULE"),
 )
@@ -52,13 +52,15 @@ _REPLACES: Final = Safeguard(
     "replacement",
     "the live value may replace a declared resource that is missing",
     SeverityLevel.HIGH,
-    "the stack may be left with neither it nor the declared resource",
+    "the stack may be left with neither the live value nor the missing resource that it may have replaced. "
+    "Restore the declared resource first",
 )
 _HAS_TOOL_MARKER: Final = Safeguard(
     "toolMarker",
-    "the live value is marked as another tool's",
+    "the live value has a name or tag which suggests that other automation manages it",
     SeverityLevel.MEDIUM,
-    "if another tool added the value, that tool may fail or add it again",
+    "automation that may have added the value may fail or add the value again. Check what manages the value "
+    "before you revert",
 )
 
 
@@ -172,7 +174,8 @@ class LiveValueChecker:
             elif self._is_put_back(other) or self._is_other_element(other, path):
                 continue
             consequence = (
-                f"it may be {name} after an edit, which is then deleted; revert that resource instead"
+                f"the removed value may be an edited form of {name}, and the revert would then delete that "
+                "resource. Revert that resource instead"
             )
             yield replace(_REPLACES, consequence=consequence)
 
@@ -223,8 +226,14 @@ class LiveValueChecker:
             document = iam.get_policy_version(PolicyArn=arn, VersionId=version)["PolicyVersion"]["Document"]
         except (BotoCoreError, ClientError):
             # The error names the caller, so it would differ between the planner's and the executor's plan.
-            reason = "the revert may remove a block on access; iam:GetPolicy or iam:GetPolicyVersion failed"
-            consequence = "any denial in the policy no longer applies"
+            reason = (
+                "the revert may remove a block on access (the policy could not be checked, because "
+                "iam:GetPolicy or iam:GetPolicyVersion failed)"
+            )
+            consequence = (
+                "any Deny statement in the policy no longer applies. The policy could not be read, so check "
+                "it before you revert"
+            )
             yield Safeguard("unreadPolicy", reason, SeverityLevel.MEDIUM, consequence)
         else:
             if list_denials(document):

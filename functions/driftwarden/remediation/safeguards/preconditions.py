@@ -52,7 +52,10 @@ def _find_unreadable(
     for gap in find_gaps(record, live):
         if not gap.is_unsupported:
             continue
-        reason = f"the update would also replace {format_path(gap.path)}, and {gap.reason}; {RESTORE_BY_HAND}"
+        reason = (
+            f"the update would also replace {format_path(gap.path)}, and {gap.reason}. Instead, "
+            f"{RESTORE_BY_HAND}"
+        )
         for name in sorted(desired.drifted):
             if _may_replace(record, name, gap.path):
                 blockers[name] = Blocker(RefusalKind.REFUSED, reason)
@@ -95,7 +98,10 @@ def _find_autoscaled(
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
         if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
-            reason = f"{format_path(pattern)} is set by scaling, which a revert would undo"
+            reason = (
+                f"{format_path(pattern)} is set by scaling, which a revert would undo. If {pattern[0]} must "
+                "change, change it manually"
+            )
             blockers[pattern[0]] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
 
@@ -111,9 +117,9 @@ def _find_coupled(
         names = {path.partition(".")[0] for path in get_written_properties(spec, write)} & drifted
         if blocked := names & refused.keys():
             operation = list_write_operations(write)[0].operation
-            reason = f"{operation} sends it together with {min(blocked)}, which is refused"
+            why = f"{operation} sends it together with {min(blocked)}, whose revert is refused"
             for name in sorted(names - refused.keys()):
-                blockers[name] = Blocker(RefusalKind.REFUSED, f"{name}: {reason}")
+                blockers[name] = Blocker(RefusalKind.REFUSED, f"{name} cannot be reverted, because {why}")
     return blockers
 
 

@@ -59,7 +59,8 @@ class PutBackTracker:
             if failed := [put_back for put_back in put_backs if put_back in self._failed]:
                 replaced = " and ".join(format_path((other, *other_path)) for other, other_path in failed)
                 reasons[path] = (
-                    f"{format_path(path)} was kept, because it may replace {replaced}, which was "
-                    "not put back. Fix that first, or select only this finding to remove it anyway"
+                    f"{format_path(path)} was kept, because it may have replaced {replaced}, which was not "
+                    "restored. Restore the missing value first, or select only this finding to remove the "
+                    "kept value anyway"
                 )
         return reasons

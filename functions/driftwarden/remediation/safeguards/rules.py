@@ -38,42 +38,48 @@ from driftwarden.severity.policies import extract_statements, is_allow
 
 _LEFT_TO_TOOL_ROLE: Final = Safeguard(
     "toolRole",
-    "an ignore rule leaves this path to a tool's role",
+    "an ignore rule allows an automated role to change this property",
     SeverityLevel.MEDIUM,
-    "the deployed value is restored, which may be older than the tool's last one",
+    "the deployed value is restored, which may be older than the value that the automated role last set. "
+    "Check which value is needed now",
 )
 _UNKNOWN_OWNER: Final = Safeguard(
     "unknownOwner",
-    "ownership could not be checked",
+    "ownership could not be checked, so another stack may declare the value",
     SeverityLevel.MEDIUM,
-    "ownership could not be checked, so another stack may declare the value and stop working",
+    "ownership could not be checked, so another stack may declare the value and stop working without it. "
+    "Find out what uses the value before you revert",
 )
 _ACCEPTED: Final = Safeguard(
     "accepted",
-    "another value was accepted",
+    "another value of this property was accepted",
     SeverityLevel.MEDIUM,
-    "the deployed value is restored, so the accepted change is undone too",
+    "the deployed value is restored, so the change that was accepted earlier is undone too. If you want the "
+    "accepted value, restore it manually instead",
 )
 
 
 RESTORES_GRANT: Final = Safeguard(
     "grant",
-    "the revert restores a grant whose deletion may have been incident response",
+    "the revert restores a permission whose deletion may have been incident response",
     SeverityLevel.HIGH,
-    "the access that it grants is possible again",
+    "the access that the restored permission grants is possible again. Check that nobody deleted the "
+    "permission to contain an incident",
     reopens_access=True,
 )
 _INITIAL: Final = Safeguard(
     "initialValue",
     "no snapshot has the earlier value",
     SeverityLevel.MEDIUM,
-    "AWS's initial value is written, which may not be the value from before the change",
+    "AWS's initial value is written, which may not be the value from before the edit. Check that the initial "
+    "value is what you want",
 )
 _LOSSY_TEXT: Final = Safeguard(
     "lossyText",
-    "its `?` may stand for a non-ASCII character that CloudFormation does not return",
+    "a `?` in the expected value may stand for a non-ASCII character that CloudFormation does not return",
     SeverityLevel.MEDIUM,
-    "a `?` is written where your template may have a non-ASCII character",
+    "a `?` is written where your template may have a non-ASCII character. Compare the value with your "
+    "template before you revert",
 )
 
 
@@ -106,7 +112,10 @@ class SafeguardFinder:
         """Return the safeguards against a write, with those against its dependent changes."""
         found = [safeguard for change in write.changes for safeguard in self._list_for_value(change)]
         if note := self._custom_resources.describe(self._result.record):
-            consequence = f"{note}, so a part of the deploy may be undone"
+            consequence = (
+                f"{note}, so the revert may undo a part of the stack update. Check what the custom resource "
+                "changes before you revert"
+            )
             found.append(Safeguard("customResource", note, SeverityLevel.HIGH, consequence))
         if write.change.kind is Kind.UNDECLARED:
             found += (

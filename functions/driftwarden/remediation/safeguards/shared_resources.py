@@ -23,8 +23,9 @@ def find_conflicts(
     for other, name in _iter_disagreements(differ, desired):
         if declares_value(differ, other, name, live):
             reason = (
-                f"conflict: stack {other.stack.name} declares the live value of {name} for the same resource "
-                f"({other.logical_id}); declare it in only one stack, or with the same value in both"
+                f"stack {other.stack.name} declares the live value of {name} for the same resource "
+                f"({other.logical_id}), so a revert would cause drift in that stack. Declare the resource in "
+                "only one stack, or with the same value in both stacks"
             )
             blockers[name] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
@@ -38,7 +39,8 @@ def list_conflict_warnings(
     return [
         UpdateWarning(
             f"stack {other.stack.name} records another value of {name} for the same resource "
-            f"({other.logical_id}): that stack stays drifted after this revert",
+            f"({other.logical_id}), so that stack stays drifted after this revert. Declare the resource in "
+            "only one stack, or with the same value in both stacks",
             (name,),
         )
         for other, name in _iter_disagreements(differ, desired)

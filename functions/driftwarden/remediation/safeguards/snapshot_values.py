@@ -28,7 +28,7 @@ from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptance
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 
-SNAPSHOT_LABEL: Final = "the expected value comes from the snapshot, not from the template"
+SNAPSHOT_LABEL: Final = "the expected value comes from the snapshot of an earlier scan, not from the template"
 
 
 def is_initial(difference: Difference) -> bool:
@@ -76,8 +76,8 @@ def find_snapshot_refusal(
     if not is_from_snapshot(result, difference) or _may_write(result, scanner, difference):
         return ""
     return (
-        f"{describe_earlier_value(result, difference)}, but a revert does not take that from a snapshot; "
-        "check the value and restore it by hand, declare it in the template, or accept the change"
+        f"{describe_earlier_value(result, difference)}, but a snapshot alone is not trusted for this write. "
+        "Check the value and restore it manually, declare it in the template, or accept the edit"
     )
 
 

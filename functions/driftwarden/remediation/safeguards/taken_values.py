@@ -29,8 +29,8 @@ def find_taken_refusal(scanner: ResourceScanner, record: ResourceState, differen
     if not holder:
         return ""
     return (
-        f"{holder} has the expected {difference.path[0]}, which must be unique; change that first, or "
-        "restore both by hand if they have swapped their values"
+        f"{holder} has the expected {difference.path[0]}, which must be unique. Change that resource first. "
+        "If the two resources have swapped their values, restore both manually"
     )
 
 

@@ -33,6 +33,11 @@ def format_list(texts: Iterable[str]) -> str:
     return ", ".join(map(escape_controls, texts))
 
 
+def end_sentence(text: str) -> str:
+    """Return a reason with a final period, and with control characters escaped."""
+    return escape_controls(text).removesuffix(".") + "."
+
+
 def format_replace_advice(ref: StackRef) -> str:
     """Return the advice for a value that AWS cannot update."""
-    return f"If it cannot be restored by hand, {SOURCE_ADVICE[ref.source].replace}."
+    return f"If the value cannot be restored manually, {SOURCE_ADVICE[ref.source].replace}."

@@ -19,6 +19,7 @@ from driftwarden.remediation.model.plan import RefusalKind, RefusedResource
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.edits import render_remaining
 from driftwarden.remediation.text.names import (
+    end_sentence,
     format_list,
     format_replace_advice,
     format_resource,
@@ -49,7 +50,7 @@ _GOOD_LABELS: Final = {_STATUS_LABELS[RevertStatus.REVERTED], _REFUSAL_LABELS[Re
 def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
     """Render one resource's result and remaining differences."""
     name = f"{escape_controls(ref.name)}/{format_resource(result.logical_id, result.resource_type)}"
-    reason = _format_reason(" — ", result.reason)
+    reason = result.reason and f" — {end_sentence(result.reason)}"
     match result.status:
         case RevertStatus.REVERTED:
             yield StyledLine(f"  ✓ {name}: reverted{reason}", "good")
@@ -59,10 +60,13 @@ def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
                 yield StyledLine(f"      AWS does not show the change yet: {format_list(paths)}", "dim")
             return
         case RevertStatus.UPDATE_NOT_SUPPORTED:
-            yield StyledLine(f"  ⊘ {name}: could not revert{reason}. {format_replace_advice(ref)}", "warn")
+            yield StyledLine(
+                f"  ⊘ {name}: could not revert{reason or '.'} {format_replace_advice(ref)}", "warn"
+            )
         case RevertStatus.NOT_CONVERGED:
             yield StyledLine(
-                f"  ✗ {name}: did not converge — AWS accepted the update, but these still differ:", "bad"
+                f"  ✗ {name}: did not converge — AWS accepted the update, but these values still differ:",
+                "bad",
             )
         case RevertStatus.CHANGED:
             yield StyledLine(f"  ✗ {name}: left alone{reason}", "bad")
@@ -73,14 +77,14 @@ def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
     if result.unverified_paths:
         yield StyledLine(f"      still to change: {format_list(result.unverified_paths)}", "dim")
     if result.status is RevertStatus.NOT_CONVERGED and result.reason:
-        yield StyledLine(f"      ! {escape_controls(result.reason)}", "warn")
+        yield StyledLine(f"      ! {end_sentence(result.reason)}", "warn")
 
 
 def render_follow_ups(results: Iterable[RevertResult]) -> Iterator[StyledLine]:
     """List each step that the applied changes still need, once."""
     steps = sorted({step for result in results for step in result.follow_ups})
     if steps:
-        yield StyledLine("Not in effect until you take these steps:", "warn")
+        yield StyledLine("The revert is not in effect until you take these steps:", "warn")
     yield from (StyledLine(f"  - {escape_controls(step)}", "warn") for step in steps)
 
 
@@ -172,11 +176,5 @@ def render_not_compared(report: StackReport) -> Iterator[StyledLine]:
 
 
 def _format_uncompared(resource: ResourceResult) -> str:
-    reason = _format_reason(": ", resource.reason)
+    reason = resource.reason and f": {escape_controls(resource.reason)}"
     return f"{format_resource(resource.logical_id, resource.resource_type)} [{resource.cause}]{reason}"
-
-
-def _format_reason(separator: str, reason: str) -> str:
-    if not reason:
-        return ""
-    return separator + escape_controls(reason)

@@ -72,8 +72,9 @@ def test_removal_planning_error_is_shown(sandbox: Sandbox, monkeypatch: pytest.M
     monkeypatch.setattr(CorrectionPlanner, "plan_unset", lambda *_: int("x"))
     plan = sandbox.plan()
     assert (len(plan.resources), plan.removals[0].removable) == (1, ())
-    assert "NOT removable — a value has an unexpected shape" in repr(
-        list(render_revert_plan(plan, "{}:{}".format))
+    assert (
+        "NOT removable — the removal could not be planned, because a value has an unexpected shape"
+        in repr(list(render_revert_plan(plan, "{}:{}".format)))
     )
 
 
@@ -82,7 +83,7 @@ def test_shorter_retention_is_the_first_line_of_the_plan(sandbox: Sandbox) -> No
     url = sandbox.client("sqs").create_queue(QueueName="orders")["QueueUrl"]
     sandbox.record("Queue", "AWS::SQS::Queue", url, {"MessageRetentionPeriod": 60}, observed=False)
     _title, first, *_ = render_revert_plan(sandbox.plan(), "{}:{}".format)
-    assert "WARNING Queue: [HIGH] if MessageRetentionPeriod is reverted" in first.text
+    assert "WARNING Queue: [HIGH] If MessageRetentionPeriod is reverted" in first.text
 
 
 @pytest.mark.parametrize(

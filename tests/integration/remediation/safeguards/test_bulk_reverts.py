@@ -111,7 +111,7 @@ IN_USE: dict[str, tuple[Callable[[Sandbox], None], str]] = {
         "block on access",
     ),
     "managed denial": (lambda s: attach_policy(s, DENY), "block on access"),
-    "tool's tag": (lambda s: tag_role(s, "karpenter.sh/discovery"), "another tool"),
+    "tool's tag": (lambda s: tag_role(s, "karpenter.sh/discovery"), "other automation"),
     "replaced key": (replace_access_key, "replace a declared resource"),
     "replaced rule": (replace_security_group_rule, "replace a declared resource"),
     "swapped denial": (swap_denial, "block on access"),
@@ -137,7 +137,7 @@ def test_item_in_use_is_removed_only_by_path(sandbox: Sandbox, case: str, observ
     assert reason in item.safeguard
     assert item.path in {risk.path for risk in risks}
     assert f"select {location}" in render(plan)
-    assert [render(plan).count(risk.reason) for risk in risks if risk.reason != item.reason] in (
+    assert [render(plan).count(risk.reason[1:]) for risk in risks if risk.reason != item.reason] in (
         [1],
         [1, 1],
     )
@@ -181,7 +181,7 @@ def test_loss_of_a_masked_value_is_a_warning(sandbox: Sandbox) -> None:
     tag_role(sandbox, "plain")
     plan = sandbox.plan()
     ((_, warning),) = list_plan_warnings(plan)
-    assert "if Tags.db_password is removed: a masked value is lost" in warning
+    assert "If Tags.db_password is removed: a masked value is lost" in warning
     assert "Vb27kQe90sLm4431" not in repr(plan.to_dict())
 
 

@@ -266,7 +266,7 @@ def test_an_undeclared_egress_list_never_cuts_all_outbound_traffic(network: Netw
     http = build_permission({**HTTPS, "FromPort": 80, "ToPort": 80}, ANYWHERE)
     network.ec2.authorize_security_group_egress(GroupId=group, IpPermissions=[http])
     (reason,) = network.sandbox.list_refusal_reasons()
-    assert reason.startswith("together with the other removals")
+    assert reason.startswith("the value can be removed alone, but together with the other removals")
 
 
 def test_keeps_sibling_owned_rules(network: Network, group: str) -> None:
@@ -302,7 +302,7 @@ def test_a_rule_from_another_group_keeps_its_owner(network: Network) -> None:
 def test_revoking_rules_warns(network: Network, group: str) -> None:
     rule = build_permission(HTTPS, {"CidrIp": "203.0.113.0/24"})
     network.ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[rule])
-    assert "a removed rule will fail" in " ".join(network.sandbox.list_warnings())
+    assert "a removed security group rule will fail" in " ".join(network.sandbox.list_warnings())
 
 
 @pytest.fixture

@@ -134,7 +134,7 @@ def test_tags_are_reverted_and_irreversible_changes_refused(sandbox: Sandbox) ->
         observedProperties=recorded,
     )
     (reasons,) = sandbox.list_refusal_reasons()
-    assert sorted(reasons.split("; ")) == [
+    assert sorted(reasons.split(". ")) == [
         "LustreConfiguration: some of the drifted settings cannot be changed after creation",
         "StorageCapacity: storage cannot shrink",
         "StorageType: storage cannot change from SSD to HDD",

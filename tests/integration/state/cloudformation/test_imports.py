@@ -19,7 +19,7 @@ from tests.support.cloudformation.fake import History
 ROLE = "AWS::IAM::Role"
 POLICIES = "arn:aws:iam::123456789012:policy"
 ADMIN, OTHER = f"{POLICIES}/AdministratorAccess", f"{POLICIES}/other"
-ADVICE = "to apply it, deploy"
+ADVICE = "To grant the access"
 SECRET = "Blue7-Harbor-Quartz-91"
 TAG = [{"Key": "team", "Value": "shop"}]
 

@@ -167,7 +167,7 @@ def test_later_edit_of_an_accepted_value_is_reverted_only_if_selected(drifted: A
     assert (drifted.run(*REVERT).status, drifted.get_timeout()) == (2, 7)
     selected = drifted.run(*REVERT, "--only", *DRIFT)
     assert (selected.status, drifted.get_timeout()) == (0, 30)
-    assert "the accepted change is undone too" in selected.out
+    assert "the change that was accepted earlier is undone too" in selected.out
 
 
 def test_capture_of_a_failed_stack_lasts_only_until_its_next_deploy(account: Account) -> None:

@@ -13,7 +13,7 @@ from tests.support.tables import table
 
 LIVE = "its live values changed"
 EXPECTED = "its expected values or its physical id changed"
-UPDATE = "its planned update changed"
+UPDATE = "the revert would now write other values than the plan showed"
 RISK = "the revert of DelaySeconds has a risk that the plan did not show"
 DEPENDENT = {"path": "Scope", "from": "group", "to": "queue", "reason": "AWS requires it"}
 OTHER = make_change("Policy")
@@ -51,9 +51,14 @@ STEP = build_step()
         "further path": (
             STEP,
             build_step(OTHER),
-            "a deploy, or the end of an acceptance or rule, added Policy",
+            "the plan now also includes Policy, because the stack was updated or an acceptance or ignore "
+            "rule no longer applies",
         ),
-        "missing path": (build_step(OTHER), STEP, "a deploy or an acceptance took Policy out of the plan"),
+        "missing path": (
+            build_step(OTHER),
+            STEP,
+            "the plan no longer includes Policy, because the stack was updated or the drift was accepted",
+        ),
         "path that was set back": (build_step(OTHER), build_step(liveHash="new"), LIVE),
         "live value": (STEP, build_change(**{"from": 8}), LIVE),
         "true for 1": (STEP, build_change(to=True), EXPECTED),
@@ -66,7 +71,11 @@ STEP = build_step()
         "both values": (STEP, build_change(**{"from": 8, "to": 2}), f"{LIVE} and {EXPECTED}"),
         "unknown written value": (STEP, build_change(writtenHash="a"), UPDATE),
         "written value": (build_change(writtenHash="a"), build_change(writtenHash="b"), UPDATE),
-        "read that has since failed": (STEP, build_step(unread=["Key"]), "Key could not be read"),
+        "read that has since failed": (
+            STEP,
+            build_step(unread=["Key"]),
+            "the revert could not be checked again, because Key could not be read",
+        ),
         "read that had failed before": (build_step(unread=["Key"]), build_step(unread=["Key"]), ""),
         "new dependent change": (STEP, build_change(dependents=[DEPENDENT]), UPDATE),
         "value of a dependent change": (

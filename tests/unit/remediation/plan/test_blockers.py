@@ -60,7 +60,10 @@ def build_indexes(**read_units: int) -> dict[str, Any]:
 
 def test_scaled_capacity_of_a_table_is_refused() -> None:
     siblings = [build_scaling_target("table/it", "table")]
-    reason = "ProvisionedThroughput.ReadCapacityUnits is set by scaling, which a revert would undo"
+    reason = (
+        "ProvisionedThroughput.ReadCapacityUnits is set by scaling, which a revert would undo. If "
+        "ProvisionedThroughput must change, change it manually"
+    )
     assert list_blockers("DynamoDB::Table", build_throughput(20), build_throughput(5), siblings) == {
         "ProvisionedThroughput": Blocker(RefusalKind.REFUSED, reason)
     }
@@ -129,7 +132,10 @@ def test_refusal_extends_to_a_property_that_cannot_be_sent_alone(
 ) -> None:
     refused, other = reverted
     blockers = list_blockers(kind, live, reverted)
-    reason = f"{other}: {operation} sends it together with {refused}, which is refused"
+    reason = (
+        f"{other} cannot be reverted, because {operation} sends it together with {refused}, whose revert is "
+        "refused"
+    )
     assert refused in blockers
     assert blockers.get(other) == (Blocker(RefusalKind.REFUSED, reason) if operation else None)
 
@@ -200,7 +206,7 @@ def test_malformed_capacity_is_not_taken_for_a_scaled_one() -> None:
 def test_type_without_writes_is_refused() -> None:
     with patch("driftwarden.resources.writability.select_writer", return_value=Mock(writes=())):
         reason = list_blockers("SQS::Queue", {}, {"DelaySeconds": 1})["DelaySeconds"].reason
-    assert "no write for this resource type" in reason
+    assert "cannot update this resource type" in reason
 
 
 @pytest.mark.parametrize(("writes_all_properties", "is_refused"), [(False, True), (True, False)])

@@ -53,7 +53,7 @@ def is_left_out(details: StackScanDetails) -> bool:
         ),
         "two reasons": (
             ("RDS::DBCluster", "BackupRetentionPeriod", 0, 7),
-            ["automated backups are disabled; older automated backups are deleted"],
+            ["automated backups are disabled. Older automated backups are deleted"],
         ),
         "default keeps more": (("SQS::Queue", "MessageRetentionPeriod", None, 60), []),
         "key removed": (
@@ -72,7 +72,7 @@ def is_left_out(details: StackScanDetails) -> bool:
                 None,
                 [{"CachingEnabled": False, "LoggingLevel": "INFO"}],
             ),
-            ["the edit may be deliberate, for example to stop an attack, so ask its author"],
+            ["the edit may be deliberate, for example to stop an attack, so ask whoever made it"],
         ),
     },
 )
@@ -115,7 +115,11 @@ def test_mark_has_a_true_name(case: Case, mark: str) -> None:
     ("name", "added", "reason"),
     [
         ("Origins", {"OriginAccessControlId": "E1"}, "access control was removed"),
-        ("Origins", {"OriginCustomHeaders": [{"HeaderName": "a", "HeaderValue": "b"}]}, "gets a header"),
+        (
+            "Origins",
+            {"OriginCustomHeaders": [{"HeaderName": "a", "HeaderValue": "b"}]},
+            "gets a custom header",
+        ),
         ("CacheBehaviors", {"TrustedKeyGroups": ["a"]}, "signed URL"),
         (
             "CacheBehaviors",
@@ -185,7 +189,7 @@ def test_restoring_the_key_of_a_queue_does_not_disable_encryption(capture: Any) 
     record = make_record("SQS::Queue", {"KmsMasterKeyId": "alias/a"}, capture)
     details = scan(record, {"KmsMasterKeyId": "", "SqsManagedSseEnabled": True})
     assert list_warnings(details) == [
-        "if KmsMasterKeyId is reverted: producers and consumers without access to that key fail"
+        "If KmsMasterKeyId is reverted: producers and consumers without access to the expected KMS key fail"
     ]
     assert limit_plan(plan_stack(details), PlanScope()).refused
 
@@ -196,7 +200,7 @@ def test_removed_switch_with_an_unknown_default_has_a_warning() -> None:
     (warning,) = list_warnings(
         scan_case(("MSK::Cluster", "BrokerNodeGroupInfo", declared, live), has_capture=True)
     )
-    assert warning.endswith("so ask its author")
+    assert warning.endswith("so ask whoever made it")
 
 
 def test_masked_value_is_lost_although_another_removed_variable_has_it() -> None:
@@ -208,7 +212,7 @@ def test_masked_value_is_lost_although_another_removed_variable_has_it() -> None
 def test_value_that_the_terminal_plan_keeps_has_a_note_but_no_warning() -> None:
     plan = plan_stack(scan_case(("Lambda::Function", "ReservedConcurrentExecutions", None, 0)))
     text = "\n".join(line.text for line in render_revert_plan(plan, lambda *_: "", SELECT_ALL))
-    assert "[HIGH] if ReservedConcurrentExecutions is removed: blocked access is possible again" in text
+    assert "[HIGH] If ReservedConcurrentExecutions is removed: blocked access is possible again" in text
     assert "WARNING" not in text
 
 

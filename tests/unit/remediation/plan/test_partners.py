@@ -190,13 +190,14 @@ def test_put_back_that_is_selected_by_its_path_only_gets_a_warning() -> None:
     plan = guard_separate_put_backs(plan_stack(details), details, Mock(side_effect=PublishError("down")))
     (warning,) = add_put_back_warnings(plan, details).scope_warnings
     assert warning.text.endswith(
-        f"{find(details, OWN).id}). Check that nobody removed it to contain an incident"
+        f"{find(details, OWN).id}). Before you approve, check that nobody removed it to contain an incident"
     )
 
 
 def test_requested_put_back_that_a_wider_rule_covers_gets_a_warning() -> None:
     assert any(
-        text.startswith("a removed value is put back") for text in list_warnings(scan_widened_rule(), OWN)
+        text.startswith("this revert restores the removed value")
+        for text in list_warnings(scan_widened_rule(), OWN)
     )
 
 
@@ -224,14 +225,17 @@ def test_nothing_joins_if_the_acceptances_are_unknown() -> None:
 
 @pytest.mark.parametrize(
     ("kind", "reason"),
-    [(SuppressionKind.ACCEPTANCE, "it is accepted"), (SuppressionKind.RULE, "an ignore rule covers it")],
+    [
+        (SuppressionKind.ACCEPTANCE, "that drift was accepted"),
+        (SuppressionKind.RULE, "an ignore rule suppresses that drift"),
+    ],
 )
 def test_suppressed_partner_stays_with_a_warning(kind: SuppressionKind, reason: str) -> None:
     details = scan_widened_rule()
     closed = replace(find(details, OWN), suppression=Suppression(kind=kind))
     details = replace(details, report=replace(details.report, findings=(find(details, EVERYONE), closed)))
     (warning,) = list_warnings(details, EVERYONE)
-    assert f"{closed.id}), which is not put back because {reason}." in warning
+    assert f"{closed.id}). That earlier value is not restored, because {reason}." in warning
 
 
 def test_safeguard_is_judged_before_the_partner_is_selected() -> None:
@@ -241,7 +245,7 @@ def test_safeguard_is_judged_before_the_partner_is_selected() -> None:
     (exclusion,) = list_exclusions(
         complete(replace(details, results=(replace(result, differences=guarded),)), EVERYONE)
     )
-    assert "an ignore rule leaves this path to a tool's role" in exclusion
+    assert "an ignore rule allows an automated role to change this property" in exclusion
 
 
 @pytest.mark.parametrize("refused", [OWN, EVERYONE])
@@ -262,7 +266,7 @@ def test_detached_managed_policy_never_joins() -> None:
     )
     (warning,) = list_warnings(scan_edit("IAM::Role", declared, live), "Administrator")
     assert "left with no ManagedPolicyArns and no Policies" in warning
-    assert "a managed policy is attached again only on request" in warning
+    assert "a managed policy is attached again only if its own finding is requested" in warning
 
 
 @pytest.mark.parametrize(("requested", "added"), [("Layers", WRAPPER), (WRAPPER, "Layers")])
@@ -295,7 +299,7 @@ def test_coupled_value_that_stopped_something_does_not_join() -> None:
 
 def test_put_back_asks_for_a_check_for_containment() -> None:
     (warning,) = list_warnings(scan_widened_rule(), EVERYONE)
-    assert warning.endswith("Check that nobody removed it to contain an incident")
+    assert warning.endswith("Before you approve, check that nobody removed it to contain an incident")
 
 
 def test_partner_is_older_than_a_value_that_changed_again() -> None:
@@ -336,7 +340,10 @@ def test_values_under_an_unchanged_switch_are_separate_edits() -> None:
 def test_plan_for_a_stack_warns_of_a_coupled_value_that_it_leaves_out() -> None:
     details = scan_route(AuthorizationType="NONE")
     (warning,) = add_unplanned_findings(limit_plan(plan_stack(details), PlanScope()), details).scope_warnings
-    assert f"{find(details, 'Scopes').id}), which stays because this plan leaves it out" in warning.text
+    assert (
+        f"{find(details, 'Scopes').id}). That live value stays, because this plan leaves that drift out"
+        in warning.text
+    )
 
 
 def test_excluded_partner_that_must_change_is_not_said_to_stay() -> None:
@@ -344,7 +351,8 @@ def test_excluded_partner_that_must_change_is_not_said_to_stay() -> None:
     details = scan_edit("CloudWatch::Alarm", declared, live)
     history = make_history(track(details, "Datapoints"))
     (warning,) = list_warnings(details, "EvaluationPeriods", lambda: history)
-    assert warning.startswith(f"a value must change too, although {FOUND_APART}: DatapointsToAlarm")
+    assert warning.startswith("this revert also has to change DatapointsToAlarm")
+    assert f"), although {FOUND_APART}." in warning
 
 
 def test_overwritten_value_that_is_no_partner_is_not_said_to_stay() -> None:
@@ -353,9 +361,8 @@ def test_overwritten_value_that_is_no_partner_is_not_said_to_stay() -> None:
     request = CompletedRequest([find(details, "EvaluationPeriods")])
     plan = plan_stack(limit_scan(details, build_scope(request)))
     (warning,) = add_scope_warnings(plan, request, details).scope_warnings
-    assert warning.text.startswith(
-        "a value must change too, but does not become the expected one: Datapoints"
-    )
+    assert warning.text.startswith("this revert also has to change Datapoints")
+    assert "), but not to its expected value." in warning.text
 
 
 def test_dependent_value_is_not_listed_as_left_alone() -> None:

@@ -75,7 +75,9 @@ def test_property_coupled_to_a_refused_one_is_refused() -> None:
         )
     )
     assert [item.kind for item in planned] == [RefusalKind.REFUSED]
-    assert "Value: PutParameter sends it together with Tier, which is refused" in planned[0].reason, planned
+    assert (
+        "Value cannot be reverted, because PutParameter sends it together with Tier" in planned[0].reason
+    ), planned
 
 
 def test_a_property_that_no_write_covers_refuses_the_resource_before_any_request() -> None:
@@ -84,7 +86,7 @@ def test_a_property_that_no_write_covers_refuses_the_resource_before_any_request
     )
     assert (planned.kind, planned.reason) == (
         RefusalKind.UPDATE_NOT_SUPPORTED,
-        "Driftwarden has no write for Other",
+        "Driftwarden does not support updating Other",
     )
 
 
@@ -185,7 +187,7 @@ def test_no_revert_takes_an_iceberg_table_back_to_an_older_commit() -> None:
 
     captured, live = table("s3://b/1", Description="a"), table("s3://b/2", Description="b")
     planned = expect_refusal(plan_subject("AWS::Glue::Table", live, observed=captured))
-    assert "lose every commit since the deploy" in planned.reason
+    assert "lose every Iceberg commit" in planned.reason
     template = {"TableInput": {"Description": "a"}}
     with_template = plan_subject("AWS::Glue::Table", live, observed=captured, template=template)
     assert expect_resolved(with_template).desired.values == table("s3://b/2", Description="a")

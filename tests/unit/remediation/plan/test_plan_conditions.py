@@ -65,22 +65,22 @@ def make_removal(*warnings: str, **fields: Any) -> RemovableResource:
                 "risks": [make_risk()],
                 "resources": [make_step(shared=["resent"], warnings=["slow"], follow_ups=["deploy"])],
             },
-            [f"[HIGH] if A is reverted: risk; slow; resent; {FOLLOW_UP}; deploy"],
-            [f"[HIGH] if A is reverted: risk; slow; resent; {FOLLOW_UP}; deploy"],
+            [f"[HIGH] If A is reverted: risk. Slow. Resent. {FOLLOW_UP.capitalize()}. Deploy"],
+            [f"[HIGH] If A is reverted: risk. Slow. Resent. {FOLLOW_UP.capitalize()}. Deploy"],
         ),
         (
             {"risks": [make_risk(removal=True)], "removals": [make_removal()]},
-            ["[HIGH] if A is removed: risk"],
+            ["[HIGH] If A is removed: risk"],
             [],
         ),
-        ({"removals": [make_removal("slow", to=1)]}, ["if A is reverted: slow"], []),
+        ({"removals": [make_removal("slow", to=1)]}, ["If A is reverted: slow"], []),
         (
             {
                 "risks": [make_risk(removal=True)],
                 "resources": [make_step("Api", ["slow"])],
                 "removals": [make_removal()],
             },
-            ["[HIGH] if A is removed: risk", "slow"],
+            ["[HIGH] If A is removed: risk", "slow"],
             ["slow"],
         ),
         ({"risks": [make_risk()], "resources": [make_step(shared=["slow"], safeguard="it denies")]}, [], []),
@@ -90,8 +90,8 @@ def make_removal(*warnings: str, **fields: Any) -> RemovableResource:
                 "resources": [make_step("Api", follow_ups=("deploy",))],
                 "removals": [make_removal(follow_ups=("deploy",))],
             },
-            [f"{FOLLOW_UP}, as for 1 more resource; deploy"],
-            [f"{FOLLOW_UP}; deploy"],
+            [f"{FOLLOW_UP} of this resource and 1 more resource. Deploy"],
+            [f"{FOLLOW_UP}. Deploy"],
         ),
     ],
 )
@@ -116,7 +116,7 @@ def test_paths_with_the_same_risk_share_a_warning(paths: Sequence[str], subject:
     changes = [PlannedChange(path=PrintedPath(path)) for path in paths]
     step = make_step().model_copy(update={"changes": changes})
     plan = PlanContent.model_construct(resources=(step,), risks=[make_risk(path) for path in paths])
-    assert list_plan_warnings(plan) == [("Queue", f"[HIGH] if {subject} is reverted: risk")]
+    assert list_plan_warnings(plan) == [("Queue", f"[HIGH] If {subject} is reverted: risk")]
 
 
 @pytest.mark.parametrize(
@@ -150,7 +150,7 @@ def test_removal_does_not_create_the_parent_of_its_value() -> None:
         ({}, ""),
         ({"severity": Mock(is_leaked_key=False)}, ""),
         ({"severity": Mock(is_leaked_key=True)}, "key"),
-        ({"owner_stack": "Blog"}, "stack Blog declares it"),
+        ({"owner_stack": "Blog"}, "stack Blog declares this value"),
     ],
 )
 def test_refusal_that_no_selection_lifts(fields: dict[str, Any], text: str) -> None:
@@ -180,8 +180,14 @@ REMOVAL = Removal(Mock(), (), "warning")
             "Delete, if nothing is attached to it by then",
             "",
         ),
-        ("it holds data", {}, None, "", "it is only reported, because it holds data"),
-        (REMOVAL, None, None, "", "its definition could not be read"),
+        (
+            "it holds data",
+            {},
+            None,
+            "",
+            "Driftwarden reports this addition but never removes it, because it holds data",
+        ),
+        (REMOVAL, None, None, "", "the added resource's definition could not be read. Remove it manually"),
         (replace(REMOVAL, refuse=lambda _: "it is in use"), {}, None, "", "it is in use"),
         (REMOVAL, {}, Blocker(RefusalKind.REFUSED, "denied"), "", "denied"),
     ],
@@ -242,11 +248,11 @@ def test_resource_without_copies_is_planned_as_it_is() -> None:
     ("job", "selected", "target", "text"),
     [
         ({"Id": "job"}, ["web", "job"], "job", ""),
-        ({"Id": "job"}, ["web"], "job", "needs a different one"),
-        ({"Id": "job", "Sid": "kept"}, ["web", "job"], "job", "needs a different one"),
+        ({"Id": "job"}, ["web"], "job", "need different documents"),
+        ({"Id": "job", "Sid": "kept"}, ["web", "job"], "job", "need different documents"),
         ({"Id": "job", "Sid": "kept"}, ["web", "job"], "web", ""),
         ({"Id": "job"}, ["", "web"], "", ""),
-        ({"Id": "job"}, [""], "", "no copy is intact"),
+        ({"Id": "job"}, [""], "", "no role, user or group has an unedited copy"),
     ],
 )
 def test_copies_are_reverted_together_only_if_they_need_the_same_document(

@@ -92,7 +92,7 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
         "AWS::DynamoDB::Table",
         {"GlobalSecondaryIndexes": []},
         {"GlobalSecondaryIndexes": [{"IndexName": "by-day", "KeySchema": [], "Projection": {}}]},
-        "a removed index is deleted; queries on it fail",
+        "each index that the revert removes is deleted, so queries on that index fail",
     ),
     "restore points": (
         "AWS::DynamoDB::Table",
@@ -104,7 +104,7 @@ DATA_LOSS_CASES: dict[str, tuple[str, dict[str, Any] | None, dict[str, Any], str
         "AWS::SecretsManager::Secret",
         {"ReplicaRegions": []},
         {"ReplicaRegions": [{"Region": "eu-west-2"}]},
-        "a removed replica is deleted, even if it is in use",
+        "each replica that the revert removes is deleted, even if it is in use",
     ),
     "backups": (
         "AWS::RDS::DBInstance",
@@ -159,7 +159,7 @@ def test_every_declared_data_loss_has_a_case() -> None:
     }
     # A removal resets these periods to their maximum, and an option group is never undeclared.
     revert_only = {
-        "any options that the expected group lacks are removed with their data",
+        "any options that the expected option group lacks are removed with their data",
         "older restore points are lost",
         "log events older than the retention period are deleted",
     }
@@ -180,7 +180,9 @@ def test_a_policy_that_log_delivery_wrote_is_never_removed() -> None:
     statement = {"Sid": "AWSLogDeliveryWrite1", "Effect": "Allow", "Action": "s3:PutObject", "Resource": "*"}
     live = {"RepositoryPolicyText": {"Version": "2012-10-17", "Statement": [statement]}}
     (item,) = list_removals("AWS::ECR::Repository", live, observed={}).values()
-    assert item.cannot == "an AWS service wrote this policy"
+    assert (
+        item.cannot == "an AWS service wrote this policy and may need it. If it does not, remove it manually"
+    )
 
 
 def test_a_count_that_scaling_set_is_never_removed() -> None:
@@ -232,4 +234,4 @@ def test_attribute_without_a_known_default_is_refused() -> None:
     result = Mock(record=record, live={"Type": "application", "LoadBalancerAttributes": attributes})
     planner = CorrectionPlanner(result, Mock(), Mock(), Mock())
     attempt = planner.plan_unset(Difference(path=("LoadBalancerAttributes",), live=attributes))
-    assert attempt.method.cannot.startswith("the attribute's default is unknown")
+    assert attempt.method.cannot.startswith("the attribute cannot be unset, and its default is unknown")

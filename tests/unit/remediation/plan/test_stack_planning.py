@@ -144,13 +144,13 @@ def test_unselected_deleted_resource_blocks_only_the_value_that_names_it(plan: P
     function = make_record("Lambda::Function", environment(QUEUE=URL, LOG="info"))
     planned = plan((function, environment(QUEUE=f"{URL}-new", LOG="debug")), (QUEUE, GONE), only="It")
     assert [change.path for change in planned.resources[0].changes] == ["Environment.Variables.LOG"]
-    assert "names Queue, which was deleted" in planned.refused[0].reason
+    assert "refers to Queue, which was deleted" in planned.refused[0].reason
 
 
 def test_deregistered_task_definition_is_not_restored(plan: Planner) -> None:
     service = make_record("ECS::Service", {"TaskDefinition": TASK.physical_id})
     planned = plan((service, {"TaskDefinition": TASK.physical_id.replace(":3", ":4")}), (TASK, GONE))
-    assert (planned.resources, "names Task" in planned.refused[0].reason) == ((), True)
+    assert (planned.resources, "refers to Task" in planned.refused[0].reason) == ((), True)
 
 
 def test_unreadable_resource_gives_a_warning(plan: Planner) -> None:
@@ -237,7 +237,7 @@ def test_attachment_gets_the_declared_value_and_the_plan_names_the_accepted_chan
     planned = plan((policy, GONE), acceptances=(accepted,))
     (change,) = planned.resources[0].changes
     assert (change.to["PolicyDocument"], bool(change.safeguard)) == ({"Statement": []}, True)
-    assert any("the accepted change is undone too" in risk.reason for risk in planned.risks)
+    assert any("the change that was accepted earlier is undone too" in risk.reason for risk in planned.risks)
 
 
 @pytest.mark.parametrize("resource", ["***", "{{unknown:Table.Arn}}", "arn:aws:s3:::files"])

@@ -41,12 +41,13 @@ def plan_path(details: StackScanDetails, name: str) -> PlanContent:
         "setting": (
             {"Timeout": 9},
             {"MemorySize": 256},
-            "works with the reverted values: MemorySize (medium)",
+            "MemorySize (medium). Check that the reverted values work with that drift",
         ),
         "beside a restart": (
             {CONCURRENCY: 0},
             {"Description": "new"},
-            "to run or to reach: Description (low)",
+            "Description (low). The revert may lift a restriction, so check that the resource is safe to run "
+            "or to reach with that drift",
         ),
     },
 )

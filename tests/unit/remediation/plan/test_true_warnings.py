@@ -15,7 +15,7 @@ from tests.support.tables import table
 
 pytestmark = pytest.mark.usefixtures("requests", "skip_writers")
 
-ASK_AUTHOR = "the edit may be deliberate, for example to stop an attack, so ask its author"
+ASK_AUTHOR = "the edit may be deliberate, for example to stop an attack, so ask whoever made it"
 LAYER = "arn:aws:lambda:eu-west-1:111122223333:layer:a:"
 ROLE = "arn:aws:iam::111122223333:role/"
 CLUSTER_LOGS = "Logging.ClusterLogging.EnabledTypes"
@@ -29,7 +29,7 @@ QUERY_LOG = {"CloudWatchLogsLogGroupArn": "arn:aws:logs:us-east-1:111122223333:l
 def get_warning(case: Case) -> str:
     """Return the reasons of a plan's warnings, one line for each, without a further step."""
     warnings = list_plan_warnings(plan_findings(scan_case(case, has_capture=True)))
-    return "\n".join(text.partition(": ")[2].partition("; another step")[0] for _, text in warnings)
+    return "\n".join(text.partition(": ")[2].partition(". Another step")[0] for _, text in warnings)
 
 
 def build_strategy(weight: int) -> list[Any]:
@@ -78,7 +78,7 @@ def build_strategy(weight: int) -> list[Any]:
 def test_guess_warns_without_a_consequence(case: Case, mark: str) -> None:
     plan = plan_findings(scan_case(case))
     assert {
-        text.partition(": ")[2].partition("; another step")[0] for _, text in list_plan_warnings(plan)
+        text.partition(": ")[2].partition(". Another step")[0] for _, text in list_plan_warnings(plan)
     } == {ASK_AUTHOR}
     assert {(item.concern_kind, item.mark) for _, item in plan.list_items() if item.concern} == {
         (ConcernKind.GUESS, mark)
@@ -111,7 +111,7 @@ def test_weight_restarts_but_grants_nothing() -> None:
                 {"SSEEnabled": True},
                 {"SSEEnabled": False},
             ),
-            "the table gets another key",
+            "the table gets another KMS key",
             "the table gets an AWS owned key",
         ),
         "event filter": (
@@ -161,7 +161,10 @@ def test_warning_has_the_direction_of_the_write(case: Case, restored: str, remov
 
 def test_stream_with_another_view_is_replaced() -> None:
     case = ("DynamoDB::Table", "StreamSpecification", STREAM, {"StreamViewType": "KEYS_ONLY"})
-    assert get_warning(case) == "the stream is closed; consumers must switch to the new stream ARN"
+    assert (
+        get_warning(case)
+        == "the stream is closed and replaced, so consumers must switch to the new stream ARN"
+    )
 
 
 def test_keyword_that_starts_with_enabled_is_on() -> None:
@@ -180,9 +183,12 @@ def test_keyword_that_starts_with_enabled_is_on() -> None:
         ),
         "before a declared warning": (
             ("Route53::RecordSet", "Weight", 10, 0),
-            f"{ASK_AUTHOR}; the record's weight changes, which may undo a manual traffic shift",
+            f"{ASK_AUTHOR}. The record's weight changes, which may undo a manual traffic shift",
         ),
-        "declared warning explains it": (("KMS::Key", "Enabled", True, False), "the key can be used again"),
+        "declared warning explains it": (
+            ("KMS::Key", "Enabled", True, False),
+            "the key is enabled, so it can be used again",
+        ),
     },
 )
 def test_marked_write_gives_the_reason_for_its_mark(case: Case, warning: str) -> None:
@@ -193,7 +199,7 @@ def test_reason_for_a_mark_precedes_a_reason_with_a_severity() -> None:
     declared, live = ({"API_TOKEN": value} for value in ("q8Zr41vLx0Tt7b", "Lx0Tt7bq8Zr41v"))
     warning = get_warning(("Lambda::Function", "Environment.Variables", declared, live))
     assert warning.startswith("the revert restores a masked value")
-    assert "; a masked value is lost" in warning
+    assert ". A masked value is lost" in warning
 
 
 @table(
@@ -210,7 +216,7 @@ def test_reason_for_a_mark_precedes_a_reason_with_a_severity() -> None:
 def test_write_that_may_need_a_replacement_has_a_warning(case: Case, is_warned: bool) -> None:
     plan = plan_findings(scan_case(case))
     assert plan.list_items()
-    assert any("need a replacement" in text for _, text in list_plan_warnings(plan)) is is_warned
+    assert any("require replacing the resource" in text for _, text in list_plan_warnings(plan)) is is_warned
 
 
 @table(

@@ -333,7 +333,7 @@ def test_launch_template_of_a_node_group_has_a_warning() -> None:
     plan = plan_findings(scan_case(("EKS::Nodegroup", "LaunchTemplate.Version", "1", "2")))
     assert (
         "It",
-        "if LaunchTemplate.Version is reverted: the nodes are drained and replaced",
+        "If LaunchTemplate.Version is reverted: the nodes are drained and replaced",
     ) in list_plan_warnings(plan)
 
 

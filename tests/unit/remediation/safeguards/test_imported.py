@@ -85,7 +85,7 @@ def test_history_does_not_matter(may_be_imported: bool, grants: bool) -> None:
 )
 def test_imported_attachment_is_not_put_back(properties: Properties, name: str) -> None:
     record = make_record("S3::BucketPolicy", properties, may_be_imported=True)
-    assert f"this value of {name};" in find_refusal(record, Difference(path=()), [properties])
+    assert f"this value of {name}." in find_refusal(record, Difference(path=()), [properties])
 
 
 @table(

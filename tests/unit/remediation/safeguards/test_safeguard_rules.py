@@ -33,7 +33,7 @@ Stubs = tuple[Requests, dict[str, Any]]
 
 POLICY_ARN = "arn:aws:iam::111122223333:policy/incident"
 DENIES = "the revert removes a block on access"
-MARKED = "the live value is marked as another tool's"
+MARKED = "the live value has a name or tag which suggests that other automation manages it"
 REPLACES = "the live value may replace a declared resource that is missing"
 SECRET = "Vb27kQe90sLm4431"
 ALLOW = {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "*"}
@@ -117,7 +117,8 @@ def test_blocking_or_marked_field_is_kept_only_if_the_revert_takes_it_away(
 
 
 @pytest.mark.parametrize(
-    ("awaits_deployment", "reason"), [(False, "ownership could not be checked"), (True, "")]
+    ("awaits_deployment", "reason"),
+    [(False, "ownership could not be checked, so another stack may declare the value"), (True, "")],
 )
 def test_value_of_unknown_ownership_needs_its_path(awaits_deployment: bool, reason: str) -> None:
     unknown = Answer.unknown("a stack is unreadable", awaits_deployment=awaits_deployment)
@@ -163,7 +164,7 @@ def test_later_edit_of_an_accepted_value_needs_a_selection(
             ItemWrite(result.record, result.live or {}, difference)
         )
     ]
-    assert reasons == (["another value was accepted"] if is_kept else [])
+    assert reasons == (["another value of this property was accepted"] if is_kept else [])
 
 
 class TestAttachedPolicy:
@@ -186,9 +187,11 @@ class TestAttachedPolicy:
         responses.update({"GetPolicy": {"Policy": {"DefaultVersionId": "v3"}}, operation: error})
         assert self.attach() == Safeguard(
             "unreadPolicy",
-            "the revert may remove a block on access; iam:GetPolicy or iam:GetPolicyVersion failed",
+            "the revert may remove a block on access (the policy could not be checked, because "
+            "iam:GetPolicy or iam:GetPolicyVersion failed)",
             SeverityLevel.MEDIUM,
-            "any denial in the policy no longer applies",
+            "any Deny statement in the policy no longer applies. The policy could not be read, so check it "
+            "before you revert",
         )
 
     def test_aws_managed_policy_is_not_read(self, requests: Stubs) -> None:
@@ -300,7 +303,7 @@ def test_detached_grant_needs_a_selection(
     record: ResourceState, difference: Difference, is_kept: bool
 ) -> None:
     assert (
-        "the revert restores a grant whose deletion may have been incident response"
+        "the revert restores a permission whose deletion may have been incident response"
         in list_reasons(record, difference)
     ) is is_kept
 
@@ -337,13 +340,15 @@ def test_acceptance_is_found_by_the_printed_path(path: PropertyPath, printed_pat
     accepted = Acceptance(id="1", path=("Tags", "***"), value="b", accepted_by="ann", accepted_at="")
     difference = Difference(path=path, printed_path=printed_path, expected="a", live="c")
     with patch("driftwarden.remediation.safeguards.rules.list_acceptances", return_value=[accepted]):
-        assert list_reasons(make_record("SQS::Queue", {}), difference) == ["another value was accepted"]
+        assert list_reasons(make_record("SQS::Queue", {}), difference) == [
+            "another value of this property was accepted"
+        ]
 
 
 def test_path_that_a_rule_leaves_to_a_tool_needs_a_selection() -> None:
     difference = Difference(path=("DelaySeconds",), expected=1, live=9, trusted_roles=("pipeline",))
     assert list_reasons(make_record("SQS::Queue", {}), difference) == [
-        "an ignore rule leaves this path to a tool's role"
+        "an ignore rule allows an automated role to change this property"
     ]
 
 

@@ -82,7 +82,7 @@ def test_field_added_to_a_declared_element_is_not_blamed_on_the_snapshot() -> No
     planned = plan_removal(replace(result, without_snapshot=result.differences), scanner)
     assert planned
     assert [item.cannot for item in planned.removal.items] == [
-        "it is nested in a list element that the template declares; remove it by hand"
+        "the value is nested in a list element that the template declares. Remove the value manually"
     ]
 
 
@@ -165,7 +165,7 @@ def test_scalars_and_absence_are_written_with_a_label(
 def test_anything_else_is_advice(
     kind: str, live: Properties, path: PropertyPath, earlier: Any, template: Properties
 ) -> None:
-    assert "restore it by hand" in (
+    assert "restore it manually" in (
         reason := expect_refusal(plan_claim(kind, live, path, earlier, template)).reason
     )
     assert "the snapshot" in reason
