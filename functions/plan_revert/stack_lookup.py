@@ -64,8 +64,8 @@ def find_stack_by_findings(environment: RevertEnvironment, ids: list[str]) -> St
     if stack := find_stack(ids, listed, list_nested) or find_stack(ids, _list_scanned(environment)):
         return stack
     raise UsageError(
-        f"{describe_unknown_id(ids[0])} It belongs to no stack that allows reverts here. Check the id, "
-        "the deployment, and whether the deployment allows reverts of the stack."
+        f"{describe_unknown_id(ids[0])} It belongs to no stack that allows reverts in this Driftwarden "
+        "deployment. Check the id, the --deployment option, and that the stack has `revert = true`."
     )
 
 

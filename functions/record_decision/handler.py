@@ -98,7 +98,7 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.decide_arn)
     try:
-        execution_input = parse_input(DecisionInput, caller.input, "a decision", _DECISION_USAGE)
+        execution_input = parse_input(DecisionInput, caller.input, "decision", _DECISION_USAGE)
         request = DecisionRequest(**execution_input.model_dump(), execution=execution)
         return _process_decision(request, caller, environment)
     except (UsageError, UnknownPlan, AlreadyDecided, ApprovalExpired):
@@ -109,7 +109,7 @@ def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment)
 
 def _cancel(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.revert_arn)
-    execution_input = parse_input(CancellationInput, caller.input, "a cancellation", _CANCELLATION_USAGE)
+    execution_input = parse_input(CancellationInput, caller.input, "cancellation", _CANCELLATION_USAGE)
     request = DecisionRequest(**execution_input.model_dump(), decision="cancel", execution=execution)
     return _process_decision(request, caller, environment)
 
@@ -145,8 +145,8 @@ def _process_decision(
     approval_requests, run = _find_latest_run(audit_store.list_approvals(plan_id), environment)
     if caller.started_at < run.started_at:
         raise ApprovalExpired(
-            f"{caller.name} decided on an earlier request for plan {shorten_id(plan_id)}, which has ended; "
-            f"nothing was changed. Submit a new decision for the pending request."
+            f"{caller.name} decided on an earlier request for plan {shorten_id(plan_id)}, which has ended. "
+            "Nothing was changed. Review the pending request, and submit a new decision."
         )
 
     approval = approval_requests[0]
@@ -180,7 +180,7 @@ def _process_decision(
 
 def _build_just_expired_error(plan_id: str) -> ApprovalExpired:
     return ApprovalExpired(
-        f"The request for plan {shorten_id(plan_id)} just expired or was stopped; nothing was changed. "
+        f"The request for plan {shorten_id(plan_id)} just expired or was stopped. Nothing was changed. "
         "Request the revert again."
     )
 
@@ -218,8 +218,9 @@ def _find_latest_run(
             continue
         return [approval for approval in approval_requests if approval.execution == newest.execution], run
     raise PlanMismatch(
-        f"No approval is pending for plan {shorten_id(approval_requests[0].plan_id)}: its stored requests "
-        f"refer to no valid run. Check the objects' version history to find who wrote them."
+        f"No approval is pending for plan {shorten_id(approval_requests[0].plan_id)}, because the requests "
+        "in the reports bucket refer to no valid run. Check the version history of those S3 objects to find "
+        "who wrote them."
     )
 
 
@@ -235,14 +236,14 @@ def _build_new_decision(
 
     if run.status != RUNNING:
         raise ApprovalExpired(
-            f"The execution of plan {shorten_id(approval.plan_id)} has ended ({run.status}); nothing was "
-            f"changed, and nothing can be decided any more. Request the revert again."
+            f"The execution of plan {shorten_id(approval.plan_id)} has ended ({run.status}), so it no "
+            "longer accepts a decision. Nothing was changed. Request the revert again."
         )
     # The executor checks this again, because the findings can also end after the approval.
-    if plan and audit_store.get_ended_findings(plan.plan).is_expired:
+    if plan and (expiry := audit_store.get_ended_findings(plan.plan).describe_expiry()):
         raise ApprovalExpired(
-            f"The request for plan {shorten_id(approval.plan_id)} has expired, because all of its findings "
-            "have ended; nothing was changed. If the edit was made again, request a new revert."
+            f"The request for plan {shorten_id(approval.plan_id)} can no longer be approved. {expiry} "
+            "Nothing was changed. If the edit was made again, request a new revert."
         )
     if request.decision == "approve" and environment.four_eyes:
         environment.approver_policy.check_reported_approver(approval.requested_by, request.decided_by)
@@ -309,10 +310,10 @@ def _detect_forgery(
     stored: Decision | None, approval: ApprovalRequest, run: ExecutionInfo, environment: GateEnvironment
 ) -> UnverifiedInvocationError | None:
     """Return an error unless a real execution submitted the stored decision for this run."""
-    advice = "it was not delivered. Check the object's version history to find who wrote it."
+    advice = "so it was not delivered. Check the S3 object's version history to find who wrote it."
     prefix = f"The stored decision on plan {shorten_id(approval.plan_id)} does not match"
     if stored is None:
-        return UnverifiedInvocationError(f"{prefix} the decision schema; {advice}")
+        return UnverifiedInvocationError(f"{prefix} the decision schema, {advice}")
 
     verifier = environment.verifier
     try:
@@ -320,9 +321,9 @@ def _detect_forgery(
             stored.execution, environment.decide_arn, environment.revert_arn
         )
     except UnverifiedInvocationError as error:
-        return UnverifiedInvocationError(f"{prefix} any execution ({error}); {advice}")
+        return UnverifiedInvocationError(f"{prefix} any execution ({error}), {advice}")
 
-    mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}; {advice}")
+    mismatch = UnverifiedInvocationError(f"{prefix} the input of {stored.execution}, {advice}")
     if not verifier.is_submitted_by(stored, submission, run) or stored.run_fields != approval.run_fields:
         return mismatch
     if stored.decision == "approve":
@@ -355,6 +356,6 @@ def _send_decision(clients: Clients, approval: ApprovalRequest, decision: Decisi
             return False
         raise PublishError(
             f"Failed to deliver the decision on plan {shorten_id(approval.plan_id)} to the waiting execution "
-            f"({format_aws_error(error)}). The decision is stored; start decide again to deliver it."
+            f"({format_aws_error(error)}). The decision is stored. Submit it again to retry the delivery."
         ) from error
     return True

@@ -25,8 +25,8 @@ from runtime.gate_events import FreeText, GateEvent, RunInput
 EXECUTED: Final = "executed"
 """Stands for the `RunStatus` of a run whose executor has finished, which depends on its results."""
 _UNRECEIVED_DECISION: Final = (
-    "The stored decision was not received by the execution: either delivery failed or it was forged. "
-    "Check the object's version history to find who wrote it."
+    "The decision in the reports bucket was not received by the execution. Either its delivery failed, or "
+    "the decision was forged. Check the S3 object's version history to find who wrote it."
 )
 _THROTTLED: Final = "Lambda.TooManyRequestsException"
 """How Step Functions reports a throttled invocation. Its cause only says "Rate Exceeded"."""

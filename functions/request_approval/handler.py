@@ -60,7 +60,7 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 
 def _request_approval(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     run, state = environment.require_run(execution, APPROVAL_STATE)
-    request = parse_input(ApprovalRequestEvent, event, "an approval request")
+    request = parse_input(ApprovalRequestEvent, event, "approval request")
     plan = environment.load_plan(run)
     approval = build_approval_request(
         run,

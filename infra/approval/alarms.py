@@ -28,17 +28,19 @@ class GateAlarms(Construct):
             (
                 "RevertFailed",
                 run.metric_failed(),
-                "A revert failed, at least in part. See the execution for the cause.",
+                "A revert failed, at least in part. The failed Step Functions execution shows the cause.",
             ),
             (
                 "DecisionFailed",
                 _create_failed_decisions_metric(decide, shared),
-                "A decision on a revert was not recorded. See the execution for the cause.",
+                "An approval or rejection of a revert was not recorded. The failed execution of the state "
+                "machine whose name ends in -decide shows the cause.",
             ),
             (
                 "CallRefused",
                 create_deployment_metric("CallsRefused", shared.defaults.deployment),
-                "An invocation that bypassed the approval was rejected. See CloudTrail for the caller.",
+                "A Lambda function for reverts rejected an invocation that it could not verify. Someone may "
+                "have tried to bypass the approval. Look up the caller in CloudTrail.",
             ),
         ):
             create_alarm(

@@ -28,7 +28,7 @@ class CommonSettings(ReadGrants, SourceSettings):
     timezone: TimeZone = "UTC"
     """Time zone of `cron(...)` schedules."""
     undeclared: Literal["report", "drift", "ignore"] = "drift"
-    """Whether undeclared values and additions count as drift, are only reported, or are left out."""
+    """Whether values that the template does not declare count as drift, are only reported, or are omitted."""
     watch_events: bool = False
     """Scan a resource whenever CloudTrail reports a write to it. For fleets, the default is `true`."""
     security_hub: bool = False
@@ -36,7 +36,7 @@ class CommonSettings(ReadGrants, SourceSettings):
     event_bus: EventBus | None = None
     """Name or ARN of the event bus that receives an event for each change of a finding."""
     revert: bool = False
-    """Allow revert requests. It never applies to Driftwarden's own stacks or those that a tool manages."""
+    """Allow revert requests, except for Driftwarden's own stacks and stacks that another tool manages."""
     extra_write_actions: list[WriteAction] = []
     """Additional IAM actions for reverts, for Cloud Control handlers or `iam:PassRole`."""
     pass_roles: list[RoleArn] = []

@@ -32,9 +32,9 @@ class DeploymentDefaults(CommonSettings):
     alert_subscriptions: list[Subscriber] = []
     """Email addresses, HTTPS endpoints or SQS queue ARNs that receive alerts."""
     alert_owners: dict[OwnerName, list[Subscriber]] = {}
-    """Subscribers by owner. An owner's alerts go to a separate topic instead of the shared one."""
+    """Subscribers by stack owner. An owner's alerts go to their own SNS topic, not to the shared topic."""
     urgent_subscriptions: list[Subscriber] = []
-    """Subscribers, such as a pager, to the critical findings and lost watch of all owners."""
+    """Subscribers, such as a pager, to critical findings and scanning outages, whoever owns the stack."""
     alarm_subscriptions: list[Subscriber] = []
     """Subscribers to the alarms about Driftwarden itself. Defaults to `alert_subscriptions`."""
     heartbeat_url: HttpsUrl | None = None
@@ -59,7 +59,10 @@ class DeploymentDefaults(CommonSettings):
     Nine metrics cost 2.70 USD a month.
     """
     tags: dict[TagKey, TagValue] = {}
-    """Tags for all resources, and `application = driftwarden` unless they have that key in any case."""
+    """Tags for all of Driftwarden's own resources.
+
+    The tag `application = driftwarden` is added, unless you set that key yourself, in upper or lower case.
+    """
     external_id: ExternalId = "driftwarden"
     """External id used to assume roles in other accounts."""
     permissions_boundary: PolicyArn | None = None
@@ -105,7 +108,10 @@ class DeploymentDefaults(CommonSettings):
         }
         configured = [name for name, is_set in settings.items() if is_set]
         if configured and not self.four_eyes:
-            raise ValueError(f"{', '.join(configured)}: not used with four_eyes = false; remove one")
+            raise ValueError(
+                f"{', '.join(configured)}: not used with four_eyes = false; remove the setting, or "
+                "enable four_eyes"
+            )
         return self
 
     @property

@@ -42,5 +42,6 @@ class ReadGrants(BaseModel):
             if configured and not is_template_reader(arn):
                 raise ValueError(
                     f"{', '.join(configured)}: not used with role_arn {arn}, which is not the member "
-                    f"template's {READER_ROLE_NAME}; grant it to that role in its account"
+                    f"template's {READER_ROLE_NAME}; instead, grant this access to that role in its own "
+                    "account"
                 )

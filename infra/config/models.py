@@ -60,7 +60,8 @@ class DeploymentConfig(BaseModel):
                 self._require_revertible(stack)
             elif any(other.revert and stack.is_nested_in(other) for other in self.stacks):
                 raise ValueError(
-                    f"revert: stack {stack.name} is nested in a stack that allows it; set revert = true"
+                    f"revert: stack {stack.name} is nested in a stack that allows reverts; set revert = true "
+                    "for the nested stack too"
                 )
         return self
 
@@ -93,7 +94,7 @@ class DeploymentConfig(BaseModel):
         if len({fleet.organization_id for fleet in self.fleets} - {None}) > 1:
             raise ValueError(
                 "organization_id: a deployment can list only its own organization; "
-                "name the accounts of others in role_arns"
+                "name the accounts of other organizations in role_arns"
             )
         return self
 
@@ -130,7 +131,10 @@ class _ConfigFile(DeploymentConfig):
     @model_validator(mode="after")
     def _validate_default_bucket(self) -> _ConfigFile:
         if self.defaults.state_bucket and all(table.is_remote for table in self.tables):
-            raise ValueError("defaults.state_bucket: not used with a role; set it in each stack or fleet")
+            raise ValueError(
+                "defaults.state_bucket: not used with a role in another account; set it in each stack "
+                "or fleet"
+            )
         return self
 
 

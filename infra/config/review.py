@@ -37,7 +37,10 @@ def iter_warnings(config: DeploymentConfig) -> Iterator[str]:
     """Yield a warning for each way in which a problem could go unnoticed."""
     defaults = config.defaults
     if not defaults.alert_subscriptions:
-        yield "The alerts topic has no subscriber. Set alert_subscriptions in [defaults]."
+        yield (
+            "The SNS topic for alerts has no subscriber in the configuration, so alerts may reach nobody. "
+            "Set alert_subscriptions in [defaults]."
+        )
     for owner, subscribers in defaults.alert_owners.items():
         if not subscribers:
             yield f"The alerts of owner {owner} have no subscriber. Add one to alert_owners in [defaults]."

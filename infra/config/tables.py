@@ -23,7 +23,7 @@ from .grants import ReadGrants
 
 _PASS_ROLE_SETTINGS: Final = ("pass_roles", "pass_roles_to")
 _REVERT_SETTINGS: Final = ("extra_write_actions", *_PASS_ROLE_SETTINGS)
-_WITH_ROLE: Final = "with role_arn; grant it to that role in its account"
+_WITH_ROLE: Final = "with role_arn; instead, grant this access to that role in its own account"
 
 
 class StackIdentity(NamedTuple):
@@ -139,7 +139,9 @@ class WatchedStack(StackTable):
 
     def _validate(self) -> None:
         if self.revert and self.role_arn and not self.revert_role_arn:
-            raise ValueError("revert: needs revert_role_arn with role_arn; the role of role_arn cannot write")
+            raise ValueError(
+                "revert: needs revert_role_arn with role_arn, because the role in role_arn only reads"
+            )
         self._reject_unless(self.revert, ["revert_role_arn"], "without revert = true")
         super()._validate()
         self._reject_unless(self.is_remote, ["revert_role_arn"], "without role_arn")
@@ -183,7 +185,7 @@ class ScheduledFleet(StackTable, FleetDefinition):
     name: FleetName
     """Unique name, used in reports and in the name of the state machine."""
     watch_events: bool = True
-    """Scan a resource as soon as its event arrives. Otherwise the next run finds it in event history."""
+    """Scan a resource as soon as CloudTrail reports a write to it, and not only in the fleet's next run."""
     forward_events: bool = False
     """Accept events from other accounts and regions, so that their alerts need not wait for the next run."""
     max_concurrency: int = Field(default=20, ge=1, le=MAX_CONCURRENCY)
@@ -210,11 +212,14 @@ class ScheduledFleet(StackTable, FleetDefinition):
         self._reject_unless(self.revert, ["revert_units", "revert_sources"], "without revert = true")
         if self.source and {*self.revert_kinds} != {self.source}:
             raise ValueError(
-                f"revert_sources: the fleet scans only {self.source} stacks; change it or source"
+                f"revert_sources: the fleet scans only {self.source} stacks; change revert_sources or source"
             )
         self._reject_unless(self.watch_events, ["forward_events"], "with watch_events = false")
         if self.revert and not self._has_revert_accounts:
-            raise ValueError("revert: needs revert_units, the units or the root whose accounts opt in")
+            raise ValueError(
+                "revert: needs revert_units, which lists the organizational units (or the root) whose "
+                "accounts allow reverts"
+            )
 
     @property
     def is_remote(self) -> bool:

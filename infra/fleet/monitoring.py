@@ -44,7 +44,8 @@ def create_fleet_alarms(
         f"Failed-{fleet.name}",
         metric=machine.metric_failed(),
         interval=compute_scan_interval(fleet),
-        description=f"The scan of fleet {fleet.name} failed. Check the execution, then redrive it.",
+        description=f"The scan of fleet {fleet.name} failed. Find the cause in its Step Functions "
+        "execution, then redrive the execution.",
         topic=topic,
     )
     evaluation = compute_evaluation_periods(compute_max_interval(fleet.schedule))
@@ -68,7 +69,7 @@ def create_scanner_alarm(
         "ScannerFailed",
         metric=scanner.metric_errors(),
         interval=max(map(compute_scan_interval, fleets)),
-        description="A scan of a fleet's stack crashed, timed out, or could not store or send its result. "
+        description="A scan of a discovered stack crashed, timed out, or could not store or send its result. "
         "See the function's log.",
         topic=topic,
     )

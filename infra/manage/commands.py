@@ -179,7 +179,10 @@ def _review_removals(clients: Clients, config: DeploymentConfig, *, ask: bool) -
         click.echo("The configuration file no longer has:")
         for description in removed:
             click.echo(f"  {description}")
-        click.echo("This deploy ends the scans of those stacks, unless another table covers them.")
+        click.echo(
+            "After this update, those stacks are no longer scanned, unless another [[stacks]] or "
+            "[[fleets]] table covers them."
+        )
     if ask:
         click.confirm("Continue?", abort=True)
 
@@ -237,7 +240,7 @@ def _delete_failed_stacks(clients: Clients, config: DeploymentConfig, options: D
     for stack in failed:
         if not stack.may_be_deleted:
             raise ConfigurationError(
-                f"{stack.describe()} It can still have resources, so nothing was deleted or deployed. Delete "
+                f"{stack.describe()} It may still have resources, so nothing was deleted or deployed. Delete "
                 "it in CloudFormation, or set another name as `deployment` in [defaults]."
             )
         click.echo(stack.describe())
@@ -357,10 +360,10 @@ def review_permissions(
     """
     path.write_text(changes, encoding="utf-8")
     if _NO_DIFFERENCES.search(changes):
-        click.echo("This deploy adds no permissions.")
+        click.echo("This update adds no permissions.")
         return
 
-    click.echo(f"This deploy adds permissions in {_format_location(clients)}:")
+    click.echo(f"This update adds permissions in {_format_location(clients)}:")
     for section in changes.split("\nStack ")[1:]:
         added = section.count("\n│ + │")
         removed = section.count("\n│ - │")

@@ -18,7 +18,8 @@ from ..config.memory import QUOTAS_CONTEXT, REDUCED_QUOTAS, STANDARD_QUOTAS
 
 _STANDARD_CONCURRENCY: Final = 1_000
 _CONSEQUENCE: Final = (
-    "While `memory_size` is 512, no function therefore gets more, which slows reverts and large fleets. "
+    "As long as `memory_size` is 512, Driftwarden therefore gives no Lambda function more than 512 MB, which "
+    "slows reverts and large fleets. "
     f'If the account allows more, run: make deploy ARGS="-c {QUOTAS_CONTEXT}={STANDARD_QUOTAS}"'
 )
 

@@ -45,7 +45,9 @@ def _describe_writes(tables: Sequence[StackTable]) -> str:
     resources = _describe_resources(tables)
     sentences = [f"Reverts are on. The revert role can change {resources}, also outside the watched stacks."]
     if any(map(_can_change_iam, tables)):
-        sentences.append("It can change IAM policies, so whoever gets that role can become an administrator.")
+        sentences.append(
+            "It can modify IAM policies, so anyone who compromises it can escalate to administrator access."
+        )
     if actions := _join(action for table in tables for action in table.extra_write_actions):
         sentences.append(f"You have also allowed {actions}.")
     sentences.append(

@@ -161,7 +161,8 @@ class DailyDigest(Construct):
             self,
             "Failed",
             metric=self._function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description="The digest failed. No change is lost. Run `driftwarden doctor`.",
+            description="The daily digest failed. No change is lost, because the next digest "
+            "includes it. Run `driftwarden doctor`.",
             topic=topic,
         )
         # As in `create_missed_scan_alarm`, a new deployment starts without data, and does not notify.
@@ -169,7 +170,8 @@ class DailyDigest(Construct):
             self,
             "Silent",
             metric=self._function.metric_invocations(period=cdk.Duration.hours(1), statistic="SampleCount"),
-            description="The daily digest has not run for more than a day. Is its schedule enabled?",
+            description="The daily digest has not run for more than a day. Check that its EventBridge "
+            "Scheduler schedule is enabled.",
             topic=topic,
             comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
             periods=MAX_DIGEST_INTERVAL // timedelta(hours=1),

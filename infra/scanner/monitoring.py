@@ -104,7 +104,8 @@ class DeploymentMonitoring(Construct):
             metric=create_deployment_metric("AlertsWithoutSubscriber", defaults.deployment).with_(
                 period=cdk.Duration.hours(3)
             ),
-            description="An alert is due, but has no confirmed subscriber. Run `driftwarden doctor`.",
+            description="An alert was not sent, because its SNS topic has no confirmed subscriber. "
+            "Run `driftwarden doctor`.",
             topic=topic,
         )
         # Only the scanners of listed stacks publish the metrics.
@@ -210,7 +211,8 @@ def create_missed_scan_alarm(
         scope,
         name,
         metric=metric.with_(period=cdk.Duration.minutes(evaluation.minutes)),
-        description=f"No scan {subject} finished within two schedule intervals. Is its schedule enabled?",
+        description=f"No scan {subject} finished within two schedule intervals, so drift may go "
+        "unnoticed. Check that its EventBridge Scheduler schedule is enabled.",
         topic=topic,
         comparison=cloudwatch.ComparisonOperator.LESS_THAN_THRESHOLD,
         periods=evaluation.periods,

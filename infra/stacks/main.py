@@ -110,7 +110,11 @@ def _create_deployment_resources(
         ),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the accepted values and the rule file."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
-        (URGENT_OUTPUT, urgent.topic.topic_arn, "SNS topic for pagers: critical findings and lost watch."),
+        (
+            URGENT_OUTPUT,
+            urgent.topic.topic_arn,
+            "SNS topic for pagers: critical findings and scanning outages.",
+        ),
         (CHAT_OUTPUT, chat.topic.topic_arn, "SNS topic to connect to Slack or Microsoft Teams."),
         (ALARMS_OUTPUT, common.alarms.topic_arn, "SNS topic for alarms about Driftwarden itself."),
     ):

@@ -138,8 +138,9 @@ def _select_only_region(name: str, found: _SearchResult, cache: RegionCache) -> 
     if len(regions) > 1:
         cache.store("")  # Otherwise, a run in a third region would see only the remembered one.
         raise DeploymentUnavailable(
-            f"There is a deployment {name} in each of {', '.join(regions)}. One that you did not create "
-            f"can hide drift. Delete it, or select one with --deployment {name}@REGION."
+            f"There is a deployment {name} in each of {', '.join(regions)}. A deployment that you did not "
+            "create could conceal drift by reporting false results. Delete it, or select a deployment with "
+            f"--deployment {name}@REGION."
         )
     return regions[0]
 

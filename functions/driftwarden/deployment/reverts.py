@@ -53,6 +53,7 @@ def list_parents(clients: Clients, account: str, warn: Callable[[str], None]) ->
         if get_error_code(error) == "ChildNotFoundException":
             return set()
         raise GateError(
-            f"Could not look up the units of account {account} ({format_aws_error(error)}). {SETUP_ADVICE}"
+            f"Could not look up the organizational units of account {account} "
+            f"({format_aws_error(error)}). {SETUP_ADVICE}"
         ) from error
     return parents

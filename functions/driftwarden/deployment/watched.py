@@ -100,7 +100,7 @@ class WatchedStacks:
         arguments = f"{stack.ref.root.name} --stack-region {stack.region}"
         if self.listed and not self.find_target(stack):
             yield f"`driftwarden init {arguments}` says how to add it."
-        yield f"`driftwarden drift {arguments}` compares it once."
+        yield f"`driftwarden drift {arguments}` checks it for drift once."
 
     def explain_unwatched(self, query: StackQuery) -> Iterator[str]:
         """Yield sentences that say why no stack of this name is watched, and what to do."""
@@ -108,11 +108,11 @@ class WatchedStacks:
         if root != query.name and any(stack.name == root for stack in self.listed):
             yield f"If it is new, `{self.format_command('scan', root)}` finds it through its parent."
         elif self.listed:
-            yield "It is not one of the listed stacks."
+            yield "It is not one of the stacks that the configuration file lists."
         for name, inventory in self.inventories.items():
             scan = f"`{self.format_command('scan', name)}`"
             if not (inventory and inventory.listed_at):
-                yield f"Fleet {name} has not discovered it yet. {scan} runs it now."
+                yield f"Fleet {name} has not discovered it yet. {scan} starts a scan of that fleet now."
             elif reason := _find_mismatch(inventory, query):
                 yield f"Fleet {name} {reason}."
             else:

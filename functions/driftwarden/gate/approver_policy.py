@@ -52,12 +52,16 @@ class ApproverPolicy:
             return
 
         if not self._is_listed(approver):
-            raise NotAllowed(f"{approver.arn} is not in the setting `approvers`. {_STILL_OPEN}")
+            raise NotAllowed(
+                f"{approver.arn} may not approve reverts, because it is not in the setting `approvers`. "
+                f"{_STILL_OPEN} Ask one of the configured approvers."
+            )
         if requester and approver.is_in_other_directory(requester):
             raise NotAllowed(
                 f"The requester is a user of {requester.directory} and you are one of {approver.directory}, "
-                f"so you may be the same person. {_STILL_OPEN} Approve as a user of {requester.directory}; "
-                f"{advise_change('or add the IAM user to personal_identities')}."
+                f"so you may be the same person: Driftwarden cannot match users across the two. "
+                f"{_STILL_OPEN} Approve as a user of {requester.directory}. If the IAM user's owner has no "
+                f"other identity, {advise_change('add the IAM user to personal_identities')}."
             )
 
     def _is_listed(self, approver: CallerIdentity) -> bool:
@@ -175,10 +179,11 @@ def select_counted_votes(votes: Iterable[Decision]) -> list[Decision]:
 
 def _require_person(identity: CallerIdentity, outcome: str = "Nothing was changed.") -> None:
     if not identity.person:
-        advice = advise_change("or add the role to personal_identities")
+        advice = advise_change("add the role to personal_identities")
         raise NotAllowed(
             f"{identity.arn} does not identify an individual, and a revert requires two people. {outcome} "
-            f"Request and approve as IAM Identity Center or IAM users; {advice}. {_advise_working_alone()}"
+            "Request and approve as IAM Identity Center or IAM users. If only one person can use this role, "
+            f"{advice}. {_advise_working_alone()}"
         )
 
 

@@ -93,7 +93,7 @@ class AuditStore:
         if stored and not approvals:
             raise PlanMismatch(
                 f"The stored request for plan {shorten_id(plan_id)} could not be read. No action was taken. "
-                "Check the policies of the reports bucket and of its key."
+                "Check the policies of the reports bucket and of its KMS key."
             )
         if not approvals:
             raise UnknownPlan(f"No approval is pending for plan {shorten_id(plan_id)}. {REFERENCE_ADVICE}.")

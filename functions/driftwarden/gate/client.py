@@ -53,8 +53,9 @@ _RESULT_FIELDS: Final = ("output", "error", "cause")
 _MAX_RECENT_REQUESTS: Final = 50
 _CONCURRENCY: Final = 8
 _OUTDATED_DEPLOYMENT: Final = (
-    "The deployment is older than this command, and cannot check that you act on what you saw. Nothing was "
-    "changed. Upgrade the deployment with `make deploy`, or use the command of the deployed version."
+    "The deployed Driftwarden is older than this CLI and cannot verify that what you reviewed is still "
+    "current. Nothing was changed. Upgrade the deployment with `make deploy`, or install the version of the "
+    "CLI that matches it."
 )
 
 
@@ -110,6 +111,8 @@ class PlanStatus:
     open_findings: Mapping[str, FindingView] = field(default_factory=dict)
     changed_values: Sequence[str] = ()
     """For an open request, the result of `AuditStore.list_changed_values`."""
+    expiry: str = ""
+    """For a request that expired while its run still waits, the result of `describe_expiry`."""
     required_approvals: int | None = None
     """The setting `approvals` at the time of the request. None if it is unknown."""
     missing_approvals: int | None = None
@@ -152,8 +155,9 @@ class ApprovalClient:
         missing = sorted(name for name in _OUTPUTS.values() if name not in outputs)
         if missing:
             raise ConfigurationError(
-                f"The deployment {deployment.main.name} does not allow reverts ({', '.join(missing)} "
-                f"missing). To add it, {advise_change('set `revert` to true')}."
+                f"The Driftwarden deployment {deployment.main.name} does not allow reverts (its stack "
+                f"outputs lack {', '.join(missing)}). To enable reverts, "
+                f"{advise_change('set `revert` to true')}."
             )
         return cls(
             clients=deployment.clients,
@@ -327,6 +331,9 @@ class ApprovalClient:
         changed_values = []
         if request and request.status == "open":
             changed_values = audit_store.list_changed_values(plan.plan, request.requested_at)
+        expiry = ""
+        if request and request.status == RunStatus.EXPIRED and run["status"] == "RUNNING":
+            expiry = audit_store.get_ended_findings(plan.plan).describe_expiry()
         plan_status = PlanStatus(
             plan=plan,
             number=number,
@@ -338,6 +345,7 @@ class ApprovalClient:
             outcome=audit_store.get_outcome(plan.plan.ref, build_run_id(plan_id, number)),
             request=request,
             changed_values=changed_values,
+            expiry=expiry,
             open_findings=open_findings,
             required_approvals=_get_required_approvals(run),
         )
@@ -415,7 +423,8 @@ class ApprovalClient:
         execution_input = {**execution_input, "reason": mask_text_credentials(execution_input["reason"])}
         try:
             with wrap_aws_errors(
-                GateError, f"{state_machine_arn.rpartition(':')[2]} did not confirm the start"
+                GateError,
+                f"The state machine {state_machine_arn.rpartition(':')[2]} did not confirm the start",
             ):
                 arn = self.clients.retrying_client("stepfunctions").start_execution(
                     stateMachineArn=state_machine_arn, name=name, input=json.dumps(execution_input)

@@ -8,9 +8,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from driftwarden.core.finding_ids import compute_finding_key
-from driftwarden.core.formatting.timestamps import format_optional_timestamp
+from driftwarden.core.formatting.names import format_untrusted, truncate_list
+from driftwarden.core.formatting.timestamps import format_optional_timestamp, format_time
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.wording.description import to_sentence
+
+_MAX_CAUSES = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,10 +25,12 @@ class EndedFindings:
     Attributes:
         times: When each last ended, by logical id and path.
         is_expired: Whether these are all of the plan's findings.
+        causes: The distinct reasons why they closed, as far as the history still has them.
     """
 
     times: dict[tuple[str, str], str]
     is_expired: bool
+    causes: tuple[str, ...] = ()
 
     @classmethod
     def from_history(cls, plan: PlanContent, history: FindingHistory) -> EndedFindings:
@@ -40,9 +47,29 @@ class EndedFindings:
             time = format_optional_timestamp(ends.get(place) or dropped_end)
             if time > plan.last_ended_at:
                 times[place] = time
-        return cls(times, is_expired=bool(times) and times.keys() == planned)
+        causes = {_describe_cause(f) for f in history.findings if (f.logical_id, f.path) in times}
+        return cls(times, is_expired=bool(times) and times.keys() == planned, causes=tuple(sorted(causes)))
 
     @property
     def latest(self) -> str:
         """The time of the last end, or ""."""
         return max(self.times.values(), default="")
+
+    def describe_expiry(self) -> str:
+        """Return sentences that say when and why the findings closed, or "" if some have not closed."""
+        if not self.is_expired:
+            return ""
+        sentences = [
+            f"All findings of this request had closed by {format_time(self.latest)}.",
+            *map(to_sentence, truncate_list(self.causes, _MAX_CAUSES)),
+            "A request expires when its findings close, so that a late approval cannot undo a later edit.",
+        ]
+        return " ".join(sentences)
+
+
+def _describe_cause(finding: TrackedFinding) -> str:
+    if finding.is_open:
+        return "a finding has since opened again, and reverting it needs a new request"
+    if finding.end_reason and not finding.suppression:
+        return format_untrusted(finding.end_reason)
+    return f"a finding was {finding.state}"

@@ -145,11 +145,11 @@ def _refuse(plan: PlanContent, entry: PlannedResource | RemovableResource, item:
         next_step = RefusalStep.IN_REASON
         finding = plan.get_finding_id(entry.logical_id, item.path)
         if why := item.safeguard or item.concern:
-            reason = f"left out because {why}; to revert it, request the finding {finding}"
+            reason = f"this edit was left out because {why}. To revert it, request the finding {finding}"
         else:
             reason = (
-                "left out because the live value may replace a declared value that is not put back; "
-                f"to revert it anyway, request the finding {finding} alone"
+                "this edit was left out because its live value may replace a declared value that this plan "
+                f"does not restore. To revert the edit anyway, request the finding {finding} alone"
             )
 
     names = {"path", "from_", "to", "severity", "rule", "reason", "is_stricter"}

@@ -67,7 +67,7 @@ def require_reviewed_run(approval: ApprovalRequest, request: DecisionRequest) ->
     """Raise UnknownPlan if a decision is for another run. A repeated request has the same plan id."""
     if request.number not in (None, approval.number):
         raise UnknownPlan(
-            f"Request {request.number} is not the latest for plan {shorten_id(approval.plan_id)}; nothing "
+            f"Request {request.number} is not the latest for plan {shorten_id(approval.plan_id)}. Nothing "
             f"was changed. Review request {approval.number}, and decide again."
         )
 
@@ -91,7 +91,7 @@ def build_decision(
     if is_expired(approval, now):
         raise ApprovalExpired(
             f"The request for plan {shorten_id(approval.plan_id)} expired at "
-            f"{format_time(approval.expires_at)}; nothing was changed. Request the revert again."
+            f"{format_time(approval.expires_at)}. Nothing was changed. Request the revert again."
         )
 
     resources: list[str] = []
@@ -101,8 +101,9 @@ def build_decision(
             raise UnknownPlan("The plan is missing, so it cannot be approved. Request the revert again.")
         if approval.hidden_warnings and request.plan_id != approval.plan_id:
             raise UsageError(
-                f"The notification or console omitted {approval.hidden_warnings} warnings. Read them in the "
-                "full plan, then approve it with the complete plan id that it contains."
+                f"The notification or console omitted {approval.hidden_warnings} warnings, because they did "
+                "not fit. Read them in the full plan. To confirm that you have, approve with the complete "
+                "plan id, which the full plan contains."
             )
         resources, removals = _list_logical_ids(plan.plan)
 
@@ -164,5 +165,5 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
     return AlreadyDecided(
         f"Plan {shorten_id(existing.plan_id)} was already decided: {existing.decision}{actor} at "
         f"{format_time(existing.decided_at)} ({existing.execution}). That decision stands.{delivery_note} "
-        "For another one, request the revert again."
+        "To decide differently, request the revert again."
     )

@@ -16,7 +16,7 @@ from driftwarden.gate.documents import SHORT_ID_LENGTH, shorten_id
 
 REFERENCE_ADVICE: Final = (
     f"Give the name of the waiting execution, or at least the first {SHORT_ID_LENGTH} characters of the plan "
-    "id. The notification has it, and so does `driftwarden revert list`"
+    "id. The approval request and `driftwarden revert list` show the plan id"
 )
 
 _MAX_NAME_LENGTH: Final = 80
@@ -71,6 +71,6 @@ class PlanReference:
         """Raise UnknownPlan if it is a name, but not that of the plan's latest run, which has `number`."""
         if self.number is not None and not self.matches(stack, plan_id, number):
             raise UnknownPlan(
-                f"{self.text} is not the name of the latest request for its plan; nothing was changed. "
+                f"{self.text} is not the name of the latest request for its plan. Nothing was changed. "
                 f"That request is for stack {stack}, and has the plan id {shorten_id(plan_id)}."
             )

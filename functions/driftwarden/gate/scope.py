@@ -31,7 +31,8 @@ def resolve_findings(ids: Sequence[str], scan: StackScanDetails) -> list[Finding
             cause = describe_suppression(finding.suppression)
             raise UsageError(
                 f"The finding {finding.id} is not reverted, because it is {cause}. "
-                f"`driftwarden explain {finding.id}` shows the details. Withdraw an acceptance or rule first."
+                f"`driftwarden explain {finding.id}` shows the details. If it is accepted or ignored, "
+                "withdraw the acceptance or the ignore rule, and then request the revert again."
             )
     return findings
 

@@ -25,12 +25,12 @@ from driftwarden.gate.messages.outcome_text import (
     render_nested_advice,
     render_result,
 )
-from driftwarden.gate.messages.text import format_action
+from driftwarden.gate.messages.text import close_sentences, format_action
 from driftwarden.gate.scope import describe_scope
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.text.edits import format_plan_title, render_remaining
 
-NO_OPEN_FINDINGS: Final = "all of its findings have ended or are hidden, so it cannot be approved."
+FINDINGS_CLOSED: Final = "This request can no longer be approved, because its findings have closed."
 
 
 def serialize_plan_status(plan_status: PlanStatus) -> dict[str, Any]:
@@ -85,15 +85,15 @@ def render_request(plan_status: PlanStatus) -> Iterator[str]:
         yield _format_request(request)
         yield f"Deadline: {format_time(request.expires_at) or 'unknown'}"
         if request.status == "expired" and not plan_status.outcome:
-            yield f"Expired: {NO_OPEN_FINDINGS}"
+            yield f"{FINDINGS_CLOSED} {plan_status.expiry}".rstrip()
 
 
 def render_changed_values(plan_status: PlanStatus) -> Iterator[str]:
     """Yield a warning if the plan's live values are outdated."""
     if locations := escape_controls(", ".join(plan_status.changed_values)):
         yield (
-            f"WARNING: a later scan found another value of {locations}. A revert leaves a changed resource "
-            "alone, so that needs a new request."
+            f"WARNING: a later scan found another value of {locations}. The revert skips a resource that has "
+            "changed since the plan was made. To revert that resource, request a new revert."
         )
 
 
@@ -176,7 +176,7 @@ def render_results(outcome: RunOutcome) -> Iterator[str]:
         )
         problem = unverified.get(result.logical_id, "the rescan did not finish")
         if result.status is RevertStatus.REVERTED and problem:
-            yield f"    not verified: {escape_controls(problem)}"
+            yield f"    not verified: {close_sentences(escape_controls(problem))}"
 
     if outcome.follow_ups:
         yield "Not in effect until you take these steps:"

@@ -23,7 +23,7 @@ def render_missing_page(warning: str) -> bytes:
 def render_fleet_page(status_url: str) -> bytes:
     """Return a fleet's `latest.html`, to which old alerts link. It has only a link to the status page."""
     link = f'<a href="{escape(status_url)}">status page</a>'
-    return _render_paragraph("Page moved", f"The findings of this fleet are on the {link}.")
+    return _render_paragraph("Page moved", f"The findings of the discovered stacks are on the {link}.")
 
 
 def _render_paragraph(title: str, html: str) -> bytes:

@@ -23,6 +23,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.version import __version__
 from driftwarden.wording.description import shorten_roles
 from driftwarden.wording.display import format_levels
+from driftwarden.wording.marks import explain_marks
 
 _TEMPLATES: Final = Path(__file__).with_name("templates")
 
@@ -72,6 +73,7 @@ def _get_environment() -> Environment:
     )
     environment.globals["levels"] = list(SeverityLevel)
     environment.globals["ui"] = None
+    environment.globals["explain_marks"] = explain_marks
     environment.filters["format_count"] = format_count
     environment.filters["format_levels"] = format_levels
     environment.filters["format_number"] = "{:,}".format

@@ -103,9 +103,9 @@ def test_any_scan_event_is_parsed_or_rejected(event: Any) -> None:
 )
 def test_any_gate_input_is_parsed_or_rejected(model: Any, given: Any) -> None:
     try:
-        parse_input(model, given, "an input")
+        parse_input(model, given, "input")
     except UsageError as error:
-        assert str(error).startswith("The input is not an input")
+        assert str(error).startswith("The input is not valid. Check ")
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])

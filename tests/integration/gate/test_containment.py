@@ -60,7 +60,7 @@ def test_request_removes_rdp_and_leaves_ssh_closed(
 def test_request_in_which_everything_is_left_out_says_so(gate: GateHarness) -> None:
     response = gate.plan()
     assert response["outcome"] == "nothingRevertible"
-    assert response["why"].startswith("Every finding was left out, so no approval was requested: Web")
+    assert response["why"].startswith("Every finding was left out, so no approval was requested. Web")
     assert response["why"].endswith(get_id("Web", SSH))
 
 

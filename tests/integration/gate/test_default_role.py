@@ -158,7 +158,7 @@ def test_ended_finding_is_an_error_for_the_requester(cloud: Cloud) -> None:
     cloud.gate.drift("Orders")
     findings = pick(cloud.scan(), "Orders")
     cloud.gate.drift("Orders", seconds=30)
-    with pytest.raises(UsageError, match="has ended"):
+    with pytest.raises(UsageError, match="is closed"):
         cloud.gate.plan(findings=findings)
     assert cloud.gate.harness.alerts() == []
 

@@ -30,7 +30,7 @@ def test_late_approval_changes_nothing(gate: GateHarness, later: str) -> None:
         edit_and_scan(gate, 120, "Orders")
         edit_and_scan(gate, 120, "Orders")
     assert gate.remind(plan) == {"reminded": False}
-    with pytest.raises(ApprovalExpired, match="all of its findings have ended"):
+    with pytest.raises(ApprovalExpired, match=r"can no longer be approved\. All findings"):
         gate.decide(plan)
     assert gate.decide(plan, "reject", by="d-2")["decision"] == "reject"
 
@@ -47,7 +47,7 @@ def test_findings_that_end_after_the_approval_are_left_alone(
         edit_and_scan(gate, 120, "Orders")
     ending, message = finish(gate, plan)
     assert (ending, gate.calls.writes) == ("expired", [])
-    assert "the finding on VisibilityTimeout ended at" in message
+    assert "the finding on VisibilityTimeout closed at" in message
 
 
 @pytest.mark.parametrize("is_scanned_first", [True, False])
@@ -90,7 +90,9 @@ def test_deadline_notification_says_that_the_findings_ended(gate: GateHarness) -
     plan = open_request(gate)
     edit_and_scan(gate, 30)
     gate.notify(plan, "expired")
-    assert "All findings of the request had ended by" in gate.harness.alerts()[-1]["Message"]
+    message = gate.harness.alerts()[-1]["Message"]
+    assert "All findings of this request had closed by" in message
+    assert "The live value matches the expected value again." in message
 
 
 def test_nothing_is_written_while_the_history_cannot_be_read(gate: GateHarness) -> None:

@@ -198,7 +198,7 @@ def test_command_is_refused_if_only_containment_is_left(stack: Stack, role: Role
     ids = get_ids(role.take_over())
     role.delete("admin")
     role.trust(FOREIGN | {"Effect": "Deny", "Principal": {"AWS": "*"}})
-    with pytest.raises(Exception, match=r"Nothing is left to revert\..* has ended.* request it alone"):
+    with pytest.raises(Exception, match=r"Nothing is left to revert\..* is closed.* request it alone"):
         stack.gate.plan(findings=ids)
 
 

@@ -105,7 +105,7 @@ def test_missing_permission_is_refused_with_the_command_for_the_finding(cloud: C
     empty_instance_profile(cloud)
     why = request_offer(cloud)
     assert find_command(why, "drift")[:2] == ["drift", *cloud.get_offered_ids()]
-    assert "Unless a reason names another step" not in why
+    assert "Unless another step is given" not in why
 
 
 def test_printed_settings_allow_the_role_of_an_instance_profile(cloud: Cloud, apply_settings: Any) -> None:

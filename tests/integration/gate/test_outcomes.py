@@ -218,8 +218,8 @@ def test_request_subject_starts_with_the_highest_severity(gate: GateHarness) -> 
 @pytest.mark.parametrize(
     ("is_write_wrong", "reason"),
     [
-        (True, "AWS returns a value that was not sent"),
-        (False, "not verified: it differs from the expected values"),
+        (True, "neither the drifted value nor the value that the revert sent"),
+        (False, "not verified: the resource still differs from the expected values"),
     ],
 )
 def test_plan_record_gives_the_reason_for_a_partial_revert(

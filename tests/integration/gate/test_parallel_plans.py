@@ -63,5 +63,5 @@ def test_secret_that_is_replaced_after_the_approval_voids_it(stack: Stack) -> No
     gate.harness.sqs.tag_queue(QueueUrl=url, Tags={"db": new})
     assert gate.execute(plan) == {"results": {"changedSincePlanned": 1}}
     documents = json.dumps([gate.list_documents("plans"), gate.list_documents("results")])
-    assert "it has a new finding" in documents
+    assert "the resource has a new finding" in documents
     assert "planted" not in documents

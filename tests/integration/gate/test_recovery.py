@@ -40,7 +40,7 @@ class TestUndeliveredDecision:
     @pytest.fixture
     def recorded(self, gate: GateHarness, plan: dict[str, Any]) -> dict[str, Any]:
         gate.calls.fail("SendTaskSuccess")
-        with pytest.raises(PublishError, match="start decide again to deliver it"):
+        with pytest.raises(PublishError, match="Submit it again to retry the delivery"):
             gate.decide(plan)
         gate.calls.recover()
         gate.states.end(f"{DECIDE}:d-1", "FAILED")
@@ -177,7 +177,7 @@ class TestNotifications:
             "removals": False,
             "reason": "undo",
         }
-        assert "Orders: left alone: changed since the plan" in response["cause"]
+        assert "Orders: left alone: something changed since the plan" in response["cause"]
         assert response["outcome"] in response["cause"]
         assert "Returns" not in response["cause"]
 

@@ -54,7 +54,7 @@ def review(changes: str, path: Path, answers: str, *tables: dict[str, Any]) -> R
 
 QUEUES = {"revert": True, "resource_types": ["AWS::SQS::Queue"]}
 SECRET = "arn:aws:secretsmanager:us-east-1:111122223333:secret:shop/db"
-ADMINISTRATOR = "can become an administrator"
+ADMINISTRATOR = "can escalate to administrator access"
 
 
 @pytest.mark.parametrize(

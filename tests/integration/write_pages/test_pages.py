@@ -51,7 +51,7 @@ def test_shows_the_listed_stacks_from_their_histories_alone(
     monkeypatch.setattr(shop, "call", call)
     page = write_page(shop, "Shop", "Billing")
     assert "port 22 is open to the internet" in page
-    assert "</time>, and about five minutes after each new event." in page
+    assert "</time>. This page is updated about five minutes after each new event." in page
     assert f"Billing in us-east-1 of account {ACCOUNT}: The stack has no scan report yet." in page
     reads = [item.args[1] for item in call.call_args_list if item.args[0] in ("GetObject", "ListObjectsV2")]
     assert {(read.get("Key") or read["Prefix"]).split("/")[0] for read in reads} == {

@@ -191,7 +191,7 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
     "case, reason",
     {
         "edited again": (Case([STEP], [EDITED_STEP]), "changed since the plan: its live values changed"),
-        "new finding": (Case([STEP], [STEP], live={"DelaySeconds": 8}), "it has a new finding"),
+        "new finding": (Case([STEP], [STEP], live={"DelaySeconds": 8}), "has a new finding"),
         "another undeclared value": (
             Case([REMOVAL], [make_removal(path="Tags.x")]),
             "its undeclared values changed",
@@ -212,7 +212,7 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
         ),
         "same edit made again": (
             Case([STEP], [STEP], ended=EndedFindings(END_TIMES, False)),
-            "DelaySeconds ended at 09:00",
+            "DelaySeconds closed at 09:00",
         ),
         "another edit after the end": (
             Case([STEP], [EDITED_STEP], ended=EndedFindings(END_TIMES, False)),
@@ -220,11 +220,11 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
         ),
         "request expired": (
             Case([STEP], [], ended=EndedFindings(END_TIMES, True)),
-            "DelaySeconds ended at 09:00",
+            "DelaySeconds closed at 09:00",
         ),
         "deletion ended": (
             Case([make_step(path="")], [], ended=EndedFindings({("Orders", ""): "09:00"}, True)),
-            "on Orders ended",
+            "on Orders closed",
         ),
         "unplanned but still drifted": (Case([STEP], [], live={"DelaySeconds": 9}), "was not reverted"),
         "matches a newer state": (Case([STEP], [], NEW_STATE), "the state was written since"),

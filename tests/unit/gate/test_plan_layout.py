@@ -102,10 +102,17 @@ def test_subject_keeps_the_start_of_a_long_word() -> None:
     assert "undo: Ingress" in build_email(make_document(step, stack="S" * 40)).subject
 
 
-def test_subject_shortens_a_long_path_and_keeps_the_verb() -> None:
-    step = make_step(reopens_access=True, summary="SecurityGroupIngress.tcp:22:198.51.100.7/32 was removed")
-    subject = build_email(make_document(step)).subject
-    assert subject.endswith("REOPENS ACCESS, undo: Security...2:198.51.100.7/32 was removed")
+@pytest.mark.parametrize(
+    ("title", "end"),
+    [
+        ("SecurityGroupIngress.tcp:22:198.51.100.7/32 was removed", "100.7/32 was removed"),
+        ("ReservedConcurrentExecutions changed from 10 to 0", " changed from 10 to 0"),
+        ("the policy Quarantine of the role worker was added", "the policy Quarantine... was added"),
+    ],
+)
+def test_shortened_subject_keeps_the_verb(title: str, end: str) -> None:
+    plan = make_document(make_step(reopens_access=True, summary=title), stack="ShopProduction")
+    assert build_email(plan).subject.endswith(end)
 
 
 @pytest.mark.parametrize("output", ["email", "show", "request"])

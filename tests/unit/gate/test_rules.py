@@ -243,7 +243,11 @@ def test_confirmed_revert_keeps_only_the_warning_about_a_new_id(has_new_id: bool
     unconfirmed = make_result("appliedNotConfirmed").model_copy(update=fields)
     (result,), _ = reconcile_results([unconfirmed], make_verification())
     assert result.status == "reverted"
-    assert result.reason.startswith("the restored rule has a new id") if has_new_id else not result.reason
+    assert (
+        result.reason.startswith("the restored security group rule has a new id")
+        if has_new_id
+        else not result.reason
+    )
 
 
 @table(

@@ -149,7 +149,7 @@ def test_policy_of_every_type_fits_limit(spec: Any, provisioned_by: Any) -> None
 
 def test_oversized_policy_is_rejected() -> None:
     extra = [f"service{n}:Update" for n in range(200)]
-    with pytest.raises(UpdateFailed, match="the limit is 2048"):
+    with pytest.raises(UpdateFailed, match="whose limit is 2048"):
         build_session_policy(make_record("Glue::Job", physical_id="job"), SCOPE, extra_actions=extra)
 
 

@@ -51,7 +51,7 @@ def render(**fields: Any) -> str:
         "CloudFormation": ({"plan": make_document(state=STATE | {"key": ""})}, "from the deployed template"),
         "requester": ({"request": make_summary()}, "Requested noon by ann"),
         "deadline": ({"request": make_summary()}, "Deadline: midnight"),
-        "expired": ({"request": make_summary(status="expired")}, "cannot be approved"),
+        "expired": ({"request": make_summary(status="expired")}, "no longer be approved"),
         "no run": ({"number": 0}, "Approval was not requested"),
         "failed execution": ({"failure": "timeout"}, "Cause: timeout"),
         "failure after the outcome": ({"failure": "timeout", "outcome": make_outcome()}, "Cause: timeout"),

@@ -50,7 +50,7 @@ def test_invalid_decision_is_refused_with_its_reason(
 ) -> None:
     with pytest.raises(UnknownPlan, match=r"^The plan is missing"):
         build_decision(approval(), None, decision_request(), now=NOW)
-    with pytest.raises(ApprovalExpired, match="expired at 2025-01-31 08:00 UTC; nothing was changed"):
+    with pytest.raises(ApprovalExpired, match=r"expired at 2025-01-31 08:00 UTC\. Nothing was changed"):
         build_decision(approval(expires_at="2025-01-31T08:00:00Z"), plan, decision_request(), now=NOW)
 
 
@@ -72,7 +72,7 @@ def test_stored_approval_must_list_the_whole_plan(
 
 def test_late_decision_is_told_who_decided(decision: Decision) -> None:
     stands = f"at 2025-01-31 08:15 UTC ({EXECUTION}). That decision stands."
-    assert f"approve by bob {stands} For another one" in str(build_already_decided_error(decision))
+    assert f"approve by bob {stands} To decide differently" in str(build_already_decided_error(decision))
     anonymous = decision.model_copy(update={"decided_by": None})
     delivered = str(build_already_decided_error(anonymous, delivered_now=True))
     assert f"approve {stands} It had not reached the waiting run" in delivered
@@ -81,7 +81,7 @@ def test_late_decision_is_told_who_decided(decision: Decision) -> None:
 @pytest.mark.parametrize(
     ("remains", "answer", "expected"),
     [
-        ("resources", YES, (DRIFTED, "it differs from the expected values after the revert")),
+        ("resources", YES, (DRIFTED, "the resource still differs from the expected values after the revert")),
         ("removals", YES, (DRIFTED, "undeclared values are present after the revert")),
         ("", Answer.no("it was accepted"), (DRIFTED, "it was accepted")),
         ("", Answer.unknown("it was not read"), (VerificationStatus.UNKNOWN, "it was not read")),
@@ -104,7 +104,7 @@ def test_verification_gives_its_reason(
         ("UNCONFIRMED", IN_SYNC, ["DelaySeconds"], ("REVERTED", "", 0), ["DelaySeconds"]),
         ("UNCONFIRMED", IN_SYNC, ["VisibilityTimeout"], ("UNCONFIRMED", "pending", 1), []),
         ("UNCONFIRMED", VerificationStatus.UNKNOWN, [], ("UNCONFIRMED", "pending", 1), []),
-        ("UNCONFIRMED", DRIFTED, [""], ("FAILED", "it was deleted", 1), [""]),
+        ("UNCONFIRMED", DRIFTED, [""], ("FAILED", "the resource was deleted", 1), [""]),
         ("FAILED", IN_SYNC, [], ("FAILED", "pending", 1), []),
         ("FAILED", DRIFTED, ["VisibilityTimeout"], ("FAILED", "pending", 1), ["VisibilityTimeout"]),
     ],

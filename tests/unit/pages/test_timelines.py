@@ -215,7 +215,7 @@ def test_failed_scan_is_listed_below_the_edits_without_a_severity() -> None:
 
 def test_end_of_an_acceptance_is_not_called_found() -> None:
     (row,) = list_rows(render("opened accepted opened"))
-    assert (row.count("found"), row.count("no longer hides it")) == (1, 1)
+    assert (row.count("found"), row.count("no longer suppresses it")) == (1, 1)
 
 
 def test_end_whose_value_may_be_live_keeps_its_severity() -> None:

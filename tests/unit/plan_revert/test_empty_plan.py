@@ -28,11 +28,11 @@ SELECTION = Mock(paths=["Policy"], removals=False)
             "nothingRevertible",
             ["create-only"],
         ),
-        "removals": ({"removals": [1]}, "nothingRevertible", ["undeclared values stay"]),
+        "removals": ({"removals": [1]}, "nothingRevertible", ["removed only on request"]),
         "unrequested removals": (
             {"removals": [1], "scope": Mock(paths=[], removals=False)},
             "nothingRevertible",
-            ["undeclared values stay"],
+            ["removed only on request"],
         ),
         "requested removals": (
             {"removals": [1], "scope": Mock(paths=[], removals=True)},

@@ -9,6 +9,7 @@ import pytest
 
 from driftwarden.core.errors import AlreadyDecided, ApprovalExpired
 from driftwarden.gate.execution_verifier import RUNNING
+from driftwarden.gate.expiry import EndedFindings
 from record_decision import handler
 from tests.support.tables import table
 
@@ -43,7 +44,7 @@ class Recorder:
         self.resume = Mock(return_value=case["is_delivered"])
         self.environment = Mock(approvals=case["approvals"], four_eyes=case["four_eyes"])
         self.environment.audit_store.expand_plan_id.return_value = "plan"
-        self.environment.audit_store.get_ended_findings.return_value.is_expired = case["is_expired"]
+        self.environment.audit_store.get_ended_findings.return_value = EndedFindings({}, case["is_expired"])
         self._request = Mock(decision=case["verb"], execution="caller", number=None)
         self._caller = Mock(started_at=case["started_at"])
         replacements = {
@@ -88,7 +89,7 @@ def test_recorded(
     "case, error, message",
     {
         "started before the run": ({"started_at": 0}, ApprovalExpired, "earlier request"),
-        "findings have ended": ({"is_expired": True}, ApprovalExpired, "findings have ended"),
+        "findings have ended": ({"is_expired": True}, ApprovalExpired, "had closed by"),
         "run has ended": ({"status": "FAILED"}, ApprovalExpired, "has ended"),
         "run ended after the decision": (
             {"status": "FAILED", "stored": OWN},

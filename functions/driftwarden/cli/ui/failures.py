@@ -32,7 +32,8 @@ class UnknownFindingError(UnknownTargetError):
     def __init__(self, finding_id: str) -> None:
         super().__init__(
             describe_unknown_id(finding_id),
-            "It is mistyped, belongs to another deployment, or has ended. Search the history for it.",
+            "The id is mistyped, belongs to another Driftwarden deployment, or its finding has closed. "
+            "Search the history for it.",
         )
 
 

@@ -112,7 +112,7 @@ class Guard:
                 return _refuse(
                     "This link was already used, or a newer one replaced it.",
                     _NEW_LINK_ADVICE,
-                    "If someone else may have used it, stop the command. That signs out every browser.",
+                    "If someone else may have used it, stop `driftwarden ui`. That signs out every browser.",
                 )
             self._link_path = None
 

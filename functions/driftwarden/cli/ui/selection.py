@@ -21,7 +21,7 @@ from driftwarden.pages.stacks import StackView
 MAX_SELECTED_EDITS: Final = 20
 
 _CRITICAL: Final = "This value is critical. Once accepted, it stays live and no longer alerts."
-_MASKED: Final = "Its live value is masked, so you cannot see all that you would accept."
+_MASKED: Final = "The live value is masked, so you cannot see all that you would accept."
 
 
 @dataclass(frozen=True)

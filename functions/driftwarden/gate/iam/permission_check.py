@@ -80,18 +80,21 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
 
     required = list_required_access(update, grants.find_missing)
     if role := find_admin_role(update, required.roles):
-        reason = f"a revert never changes or passes the administrative role {redact(role)}; {RESTORE_BY_HAND}"
+        reason = (
+            f"a revert never changes or passes the administrative role {redact(role)}. "
+            f"Instead, {RESTORE_BY_HAND}"
+        )
         return Blocker(RefusalKind.REFUSED, reason)
     if patterns := sorted(action for action in required.actions if WILDCARD in action):
-        reason = f"this change needs {', '.join(patterns)}, which no setting can allow the deployment"
+        reason = f"this change needs {', '.join(patterns)}, which no setting can grant to the revert role"
         return Blocker(RefusalKind.REFUSED, reason, RefusalStep.OWN_REVERT)
     if fix := advise_settings(required):
-        reason = f"the deployment is not allowed to make this change; {fix}"
+        reason = f"the revert role is not allowed to make this change. To allow it, {fix}"
         return Blocker(RefusalKind.REFUSED, reason, RefusalStep.OWN_REVERT)
 
     for name, access in list_possible_access(update).items():
         if fix := advise_settings(access):
-            text = f"the deployment may not be allowed to set {name}; if it is denied, {fix}"
+            text = f"the revert role may not be allowed to set {name}. If AWS denies the write, {fix}"
             update.warnings.append(UpdateWarning(text, tuple(name.split("."))))
     return None
 
@@ -113,7 +116,7 @@ def advise_on_denial(grants: RevertGrants, action: str, message: str) -> str:
 
     if fix := _advise_additions(missing):
         return f"To allow it, {fix}"
-    return "No setting is missing, so check the policy of the resource that AWS names"
+    return "No setting is missing in Driftwarden, so check the policy of the resource that the error names"
 
 
 def _find_missing_settings(

@@ -57,8 +57,8 @@ def build_session_policy(record: ResourceState, scope: ArnScope, extra_actions: 
         if len(policy) <= MAX_SESSION_POLICY_CHARS:
             return policy
     raise UpdateFailed(
-        f"the session policy is too long; the limit is {MAX_SESSION_POLICY_CHARS} characters. "
-        "Shorten extra_write_actions of the stack"
+        f"the session policy is too long for AWS STS, whose limit is {MAX_SESSION_POLICY_CHARS} characters. "
+        "List fewer actions in the stack's setting extra_write_actions"
     )
 
 

@@ -30,7 +30,7 @@ def add_next_steps(
     steps = list(dict.fromkeys(item.format_next_step(own_revert) for item in refused))
     if any(item.next_step is RefusalStep.BY_HAND for item in refused):
         steps.append(
-            f". Unless a reason names another step, review the edit with `{details}`, and then undo it in "
+            f". Unless another step is given above, review the edit with `{details}`, and then undo it in "
             "the AWS console or CLI, or accept it"
         )
     if not any(steps):

@@ -21,8 +21,8 @@ def render_waiting_text(payload: dict[str, Any]) -> str:
             f"The approved revert of stack {parse_stack_fields(payload).description} is waiting: "
             f"{payload['reason']}",
             "",
-            "It resumes automatically if the lock is released within an hour, and fails otherwise. "
-            "No action is needed.",
+            "The revert resumes automatically if the stack's lock is released within an hour, and fails "
+            "otherwise. No action is needed.",
             f"  {payload['watch']}",
         )
     )
@@ -33,7 +33,7 @@ def render_rejected_invocation_text(payload: dict[str, Any]) -> str:
     return "\n".join(
         (
             f"The function {payload['function'] or '(unnamed)'} rejected input that "
-            "could not be verified against Step Functions.",
+            "could not be verified against Step Functions. Someone may have tried to bypass the approval.",
             "",
             payload["reason"],
             "",
@@ -68,6 +68,13 @@ def format_action(verb: str, name: str | None, time: str, reason: str) -> str:
         text += f" by {escape_controls(name)} (self-reported)"
     if reason:
         text += f": {format_json(reason)}"
+    return text
+
+
+def close_sentences(text: str) -> str:
+    """Add the final period to a reason or a warning of several sentences. A single clause needs none."""
+    if ". " in text and not text.endswith("."):
+        return f"{text}."
     return text
 
 

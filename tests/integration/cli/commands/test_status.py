@@ -44,9 +44,9 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     assert lines[:6] == [
         "stack Shop  account 123456789012  region us-east-1",
         '  CRITICAL  Group: port 22 is open to the internet  [SecurityGroupIngress."tcp:22:0.0.0.0/0"]',
-        f"    {critical}  author not known yet  found 1d ago",
+        f"    {critical}  principal not known yet  found 1d ago",
         "  MEDIUM    Queue: VisibilityTimeout changed from 30 to 90",
-        f"    {medium}  author not known yet  found 1d ago",
+        f"    {medium}  principal not known yet  found 1d ago",
         "",
     ]
     assert f"      VisibilityTimeout: 30 -> 90\n      {medium}\n" in run_status("--verbose")
@@ -225,7 +225,7 @@ def test_exported_page_leaves_out_a_reverted_finding(stack: WatchedStack, tmp_pa
     stack.revert("Ssh", 0)
     page = export_stack_page(tmp_path)
     assert (port in page, timeout in page, " 0 critical" in get_text(page)) == (False, True, True)
-    assert re.search(r"Ended after this scan.*tcp:22.*A revert restored", page, re.DOTALL)
+    assert re.search(r"Closed after this scan.*tcp:22.*A revert restored", page, re.DOTALL)
     assert (list_rows(column="id"), stack.objects[LATEST]) == ([timeout], latest)
 
 
@@ -242,7 +242,7 @@ def test_exported_page_follows_partial_scans(stack: WatchedStack, tmp_path: Path
     assert ("is now 91, not 30" in page, "from 30 to 90" in page) == (True, False)
     stack.accept("Queue", "--reason", "slow consumer")
     page = scan_queue()
-    assert ("no open findings, and 1 hidden finding." in page, "slow consumer" in page) == (True, True)
+    assert ("no open findings, and 1 suppressed finding." in page, "slow consumer" in page) == (True, True)
     stack.scan()
     stack.live["Queue"] = 92
     assert "The stack has 1 open finding." in scan_queue()

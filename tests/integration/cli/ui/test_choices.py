@@ -297,5 +297,5 @@ def test_resource_in_no_stack_can_be_accepted_but_not_reverted(empty: MemoryDepl
 
 def test_masked_value_has_a_warning_of_its_own_and_no_keep(shop: MemoryDeployment) -> None:
     page = Browser().open_edit(shop.drift(KmsMasterKeyId="postgres://app:Xk29vLq8Zp4w@db/shop"))
-    assert "Its live value is masked" in read_choice(page, "Revert")
+    assert "The live value is masked" in read_choice(page, "Revert")
     assert "driftwarden keep" not in page.text

@@ -176,7 +176,7 @@ def test_invalid_fields_are_explained(shop: MemoryDeployment, finding: str) -> N
     page = Browser().open_edit(finding)
     for button in ("Request revert", "Preview acceptance", "Preview rule"):
         assert "Give a reason" in page.press(button, reason=" \n").text
-        assert "Give a reason" in page.press(button, reason="x").text
+        assert "at least two letters or digits" in page.press(button, reason="x").text
     assert "Invalid expiry" in page.press("Preview acceptance", reason="ok", expires="2020-01-01").text
     assert "Invalid expiry" in page.press("Preview rule", reason="ok", expires="soon").text
     assert page.press("Preview rule", forged={"response": ["keep"]}).status == 400
@@ -216,13 +216,13 @@ def test_critical_edit_with_a_request_is_accepted_only_after_warnings(shop: Memo
     assert "This value is critical" in preview.text
     assert "A revert of this edit is awaiting approval" in preview.text
     overview = preview.press("Accept").follow("Overview")
-    assert "1 hidden critical edit" in overview.text
+    assert "1 suppressed critical edit" in overview.text
     assert not overview.document.select(".dot.good")
 
 
 def test_acceptance_of_an_earlier_value_can_be_withdrawn(shop: MemoryDeployment, finding: str) -> None:
     accepted = Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
-    assert "a deploy can overwrite the value" in accepted.read(".message")
+    assert "a stack update can overwrite the value" in accepted.read(".message")
     shop.drift(VisibilityTimeout=90)
     preview = accepted.reload().press("Withdraw the acceptance")
     assert "by user ann (self-reported): tuned" in preview.text
@@ -277,4 +277,4 @@ def test_value_that_the_next_scan_cannot_read_is_not_called_uncovered(
     shop.account.fault = "GetQueueAttributes"
     result = page.press(button)
     assert result.headline.endswith("This page shows it after the next scan")
-    assert "is stored, but the scan could not check Queue:VisibilityTimeout" in result.text
+    assert "was stored, but the scan that followed could not check Queue:VisibilityTimeout" in result.text

@@ -312,7 +312,7 @@ def test_requester_sees_the_edit_and_a_command_that_requests_its_revert(
     shop.edit_queue(VisibilityTimeout=30)
     shop.scan()
     ended = page.reload()
-    assert ("This edit has ended" in ended.text, ended.commands) == (True, [])
+    assert ("This finding is closed" in ended.text, ended.commands) == (True, [])
 
 
 def test_requester_gets_no_command_without_a_gate(shop: MemoryDeployment) -> None:
@@ -342,4 +342,4 @@ def test_status_of_a_named_bucket_says_that_it_cannot_see_a_stopped_fleet(
     monkeypatch.delenv("REPORTS_BUCKET")
     for arguments, is_said in ((["--reports-bucket", "reports"], True), ([], False)):
         printed = " ".join(invoke_cli_without_capsys("status", *arguments).out.split())
-        assert ("A fleet that has stopped" in printed) is is_said
+        assert ("a fleet whose scans have stopped" in printed) is is_said

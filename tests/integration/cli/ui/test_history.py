@@ -111,7 +111,7 @@ def test_old_edit_with_only_a_request_in_the_period_has_its_author(
     Browser().open_edit(finding).press("Request revert", reason="undo")
     recent = Browser().open("/history")
     assert "could not be read" not in recent.text
-    assert "Made by job (role ops)" in recent.follow("Search for its author").text
+    assert "Made by job (role ops)" in recent.follow("Search for who made it").text
     (line,) = parse_csv(recent.follow("Download CSV").html)
     assert (line["foundAt"][:10], line["author"]) == ("2026-12-31", "by job (role ops) (unverified)")
 

@@ -159,10 +159,10 @@ def test_accepted_edit_is_on_its_stack_and_in_a_search(finding: str) -> None:
 def test_stack_lists_only_its_own_ended_edits(shop: MemoryDeployment, finding: str) -> None:
     shop.watch("Blog")
     overview = Browser().open("/")
-    assert "Recently ended" not in overview.follow("Shop").text
+    assert "Recently closed" not in overview.follow("Shop").text
     shop.edit_queue(VisibilityTimeout=30)
-    assert "Recently ended" in overview.follow("Shop").press("Scan now").text
-    assert "Recently ended" not in overview.follow("Blog").text
+    assert "Recently closed" in overview.follow("Shop").press("Scan now").text
+    assert "Recently closed" not in overview.follow("Blog").text
 
 
 def test_history_gains_new_events_in_order_and_loses_old_ones(shop: MemoryDeployment, finding: str) -> None:
@@ -218,4 +218,4 @@ def test_search_of_the_overview_leads_to_the_ended_edits(shop: MemoryDeployment,
     shop.edit_queue(VisibilityTimeout=30)
     shop.scan()
     overview = Browser().open("/").press("Filter", text="timeout")
-    assert "1 edit found" in overview.follow("Also search the edits that have ended").text
+    assert "1 edit found" in overview.follow("Also search the closed edits").text

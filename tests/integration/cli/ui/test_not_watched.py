@@ -181,7 +181,7 @@ def test_invalid_rule_file_is_named_beside_its_last_valid_rules(shop: MemoryDepl
     shop.account.replace_object("ignore.toml", b"[[ignore")
     shop.scan()
     page = open_page()
-    assert "Cannot tell The file is invalid" in page.read(".rules")
+    assert "Cannot tell The rule file is invalid" in page.read(".rules")
     assert page.read(".rule .title") == RULE_SENTENCE
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.gate.client import ApprovalClient, PlanStatus
-from driftwarden.gate.status_text import render_plan_status
+from driftwarden.gate.status_text import FINDINGS_CLOSED, render_plan_status
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.gate.builders import (
     make_change,
@@ -168,7 +168,8 @@ def test_request_whose_edit_has_ended_cannot_be_approved(shop: MemoryDeployment,
     shop.scan()
     page = plan.reload()
     assert (page.read("main .pill"), page.buttons) == ("Expired", [])
-    assert page.read("article .notice h2") == "The request expired before its deadline."
+    assert page.read("article .notice h2") == FINDINGS_CLOSED
+    assert "The live value matches the expected value again." in page.read("article .notice")
 
 
 def test_request_whose_edit_was_accepted_no_longer_waits(finding: str, plan: Page) -> None:
@@ -176,6 +177,7 @@ def test_request_whose_edit_was_accepted_no_longer_waits(finding: str, plan: Pag
     Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
     page = plan.reload()
     assert page.read("main .pill") == "Expired"
+    assert "A finding was accepted." in page.text
     assert "waiting for approval" not in page.text
 
 

@@ -227,7 +227,7 @@ def test_edge_function_is_refused_because_no_setting_allows_it(
         drifted=frozenset({"DistributionConfig"}),
     )
     refusal = check_access(RevertGrants(), update, str)
-    assert ("lambda:EnableReplication*, which no setting can allow" in str(refusal)) is is_refused
+    assert ("lambda:EnableReplication*, which no setting can grant" in str(refusal)) is is_refused
     assert bool(refusal) is is_refused
 
 
