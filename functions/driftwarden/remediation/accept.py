@@ -240,11 +240,15 @@ def find_refusal(finding: Finding, value_hash: str) -> str:
         return "its resource was deleted. Remove the resource from the template"
     if finding.is_masked and not value_hash:
         return (
-            "the value in AWS may be a secret, which can be accepted only once `status` lists it; "
-            "put a reference into the template and deploy, or add an ignore rule"
+            "the value in AWS may be a secret, so it can be accepted only after `driftwarden status` lists "
+            "the finding. Alternatively, put a dynamic reference to the secret into the template and "
+            "deploy, or add an ignore rule"
         )
     if finding.is_masked and finding.evidence and finding.evidence.has_new_hash:
-        return "the masked value has changed since the last scan; run `driftwarden scan` and review its alert"
+        return (
+            "the masked value has changed since the last scan. Run `driftwarden scan` and review its alert "
+            "before you accept the value"
+        )
     return ""
 
 
@@ -256,12 +260,12 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
     has_new_acceptance = _list_acceptance_ids(state) - _list_acceptance_ids(plan.state)
     if state.origin.etag != plan.state.origin.etag or has_new_acceptance:
         raise StateConflict(
-            f"The state of stack {ref.name} changed since it was scanned; nothing was written. "
-            "Run the command again."
+            f"The state of stack {ref.name} changed since it was scanned, so nothing was written. Run the "
+            "command again."
         )
     if changed := [acceptance.logical_id for acceptance in plan.acceptances if not acceptance.is_current]:
         raise StateConflict(
-            f"{', '.join(changed)} of stack {ref.name} changed in AWS since the scan; nothing was "
+            f"{', '.join(changed)} of stack {ref.name} changed in AWS since the scan, so nothing was "
             "written. Run the command again."
         )
     if state.acceptances_error:

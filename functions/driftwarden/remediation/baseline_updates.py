@@ -123,7 +123,10 @@ def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, update
         if reason := check_state_write(record, write.path, recorded, write.value, baseline.redactor):
             return reason
     if mask_value(update.path, update.value, baseline, record) != update.value:
-        return "the value in AWS may be a secret; put a reference into the template and deploy"
+        return (
+            "the value in AWS may be a secret, which must not be stored in cdkd's state. Put a dynamic "
+            "reference to the secret into the template and deploy"
+        )
     return ""
 
 

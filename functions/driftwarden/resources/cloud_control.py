@@ -83,7 +83,8 @@ def _build_identifier(update: ResourceUpdate, names: Sequence[str]) -> str:
     if not parts or not all(isinstance(part, str) and part for part in parts):
         missing = ", ".join(name for name, part in zip(names, parts, strict=True) if part is ABSENT)
         raise UpdateNotSupported(
-            f"cannot determine {missing or 'the identifier'}, which Cloud Control needs to find the resource"
+            f"Driftwarden cannot determine {missing or 'the identifier'}, which Cloud Control needs to find "
+            "the resource"
         )
     return "|".join(parts)
 
@@ -134,7 +135,7 @@ def _wait_for_request(update: ResourceUpdate, event: Mapping[str, Any]) -> None:
 
     code = latest.get("ErrorCode", "")
     message = latest.get("StatusMessage", "")
-    text = f"Cloud Control could not update it: {code or latest['OperationStatus']}"
+    text = f"Cloud Control could not update the resource: {code or latest['OperationStatus']}"
     if find_denied_action(message):
         message = f"{message}. {update.advise_on_denial(message)}"
     if message:

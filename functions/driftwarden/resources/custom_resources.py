@@ -88,7 +88,7 @@ def _build_rule_collection(direction: str, field: str) -> ChildCollection:
         removal=Removal(
             Write(f"Revoke{name}", request),
             resources=(build_arn_template("ec2", f"security-group/{_GROUP_ID}"),),
-            warning="the traffic that the rule allows is blocked",
+            warning="the traffic that the security group rule allows is blocked",
         ),
     )
 

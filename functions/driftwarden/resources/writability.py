@@ -58,7 +58,7 @@ def find_missing_write(
     spec = select_writer(record, name)
     schema = get_schema(record.resource_type)
     if not spec.writes:
-        return MissingWrite("Driftwarden has no write for this resource type")
+        return MissingWrite("Driftwarden cannot update this resource type")
     if schema and not schema.updatable and (spec.service == SERVICE or spec.writes == (CLOUD_CONTROL_WRITE,)):
         return MissingWrite(f"Cloud Control has no update handler for {record.resource_type}")
     if reason := find_unwritable_reason(spec, name, desired):
@@ -70,7 +70,7 @@ def find_missing_removal(collection: ChildCollection, child: Child | None) -> st
     """Return why an added child is never removed, or "". Without the `child`, only its kind decides."""
     removal = collection.removal
     if isinstance(removal, str):
-        return f"it is only reported, because {removal}"
+        return f"Driftwarden reports this addition but never removes it, because {removal}"
     if removal.refuse and child is not None:
         return removal.refuse(child)
     return ""
@@ -108,9 +108,9 @@ def find_unwritable_reason(spec: ResourceType, top: str, desired: Mapping[str, A
         return ""
     parts = [prop for path, prop in spec.properties.items() if path.partition(".")[0] == top]
     if not any(prop.writes or prop.remove for prop in parts):
-        return f"Driftwarden has no write for {top}"
+        return f"Driftwarden does not support updating {top}"
     if becomes_empty(desired.get(top, ABSENT), ABSENT) and not any(map(_can_unset, parts)):
-        return f"{top} was not set when it was recorded, and Driftwarden has no way to unset it"
+        return f"{top} is expected to have no value, and Driftwarden has no way to unset it"
     return ""
 
 

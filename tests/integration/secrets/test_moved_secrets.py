@@ -342,7 +342,7 @@ def test_texts_are_masked_if_every_attempt_meets_a_deploy(shop: Shop, assert_no_
 
     shop.harness.faults["GetResource"] = deploy
     output = shop.harness.run_cli("drift", STACK, *SOURCE)
-    assert "deployed during every scan attempt" in output
+    assert "updated during every scan attempt" in output
     assert_no_leaks({"drift": output})
 
 
@@ -520,7 +520,7 @@ class TestDeployDuringRevert:
         faults["UpdateResource"] = write
         output = str(overlap.revert())
         (result,) = (line for line in output.split("\\n") if "may have overlapped" in line)
-        assert "The check for one failed" in result
+        assert "The check for a stack update failed" in result
         assert "injected" not in result
         assert NEW not in output
 

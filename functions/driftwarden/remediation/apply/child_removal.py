@@ -65,7 +65,7 @@ class ChildRemover:
                 if self._remove(addition):
                     continue
                 status = RevertStatus.UNCONFIRMED
-                problem = "AWS still lists it"
+                problem = "AWS accepted the request to remove it, but still lists it"
             except DriftwardenError as error:
                 status = RevertStatus.FAILED
                 problem = str(error)
@@ -78,7 +78,7 @@ class ChildRemover:
         collection = addition.collection
         child = addition.child
         if child is None or isinstance(collection.removal, str):
-            raise UpdateFailed("it cannot be removed")
+            raise UpdateFailed("Driftwarden cannot remove it, so remove it manually")
         self.pause(0)  # Raises if the revert was interrupted.
         self._send(collection.removal, child)
         for delay in self.timeouts.verify_delays:

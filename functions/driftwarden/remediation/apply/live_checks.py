@@ -77,7 +77,7 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     after = strip_fingerprints(item.target)
     for finding in result.findings:
         if _contradicts(finding, path, before, after):
-            cause = "differs"
+            cause = "differs from the planned value"
             if finding.suppression:
                 cause = f"is now {describe_suppression(finding.suppression)}"
             return Answer.no(f"{item.path} was not reverted: its live value {cause}")
@@ -86,14 +86,20 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
     live = result.select_copy(get_target(path)).live
     path = remove_target(path)
     if before is not ABSENT and before == get_element(resource_type, live, path):
-        return Answer.no(f"{item.path} was not reverted: it has the same value, but is no longer a finding")
+        return Answer.no(
+            f"{item.path} was not reverted: it still has the drifted value, although it is no longer a "
+            "finding"
+        )
     is_unknown = get_element(resource_type, result.resolved_baseline.values, path) is UNKNOWN
     if is_unknown or is_within(path, (gap.path for gap in result.resource.gaps)):
         return Answer.unknown(f"{item.path} could not be compared. {result.resource.reason}".strip())
     if result.resolved_baseline.public_texts is not None and any(
         finding.masked_id and finding.path[0] == path[0] for finding in result.findings
     ):
-        return Answer.unknown(f"{item.path} may be one of the entries that are masked while a deploy runs")
+        return Answer.unknown(
+            f"{item.path} could not be verified, because it may be one of the entries that are masked "
+            "during a stack update"
+        )
     return YES
 
 

@@ -22,8 +22,10 @@ from driftwarden.scan.resource.result import ResourceScanResult
 def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyPath, str]:
     """Return a reason for each selected item that a running deploy may declare."""
     return {
-        item.printed_path: f"{format_path(item.printed_path)} was kept, because a running deploy may "
-        f"declare it; retry afterwards. {item.is_foreign.reason}"
+        item.printed_path: (
+            f"{format_path(item.printed_path)} was kept, because a stack update that is in progress may "
+            f"declare it. Revert again when that update has finished. {item.is_foreign.reason}"
+        )
         for item in scanned.differences
         if item.is_foreign.awaits_deployment and item.printed_path in job.paths
     }

@@ -144,7 +144,7 @@ class Replanner:
         return resolved
 
     def _explain_mismatch(self, default: str) -> str:
-        return f"{explain_replanning(self.job.items, self.scanned) or default}; make a new plan"
+        return f"{explain_replanning(self.job.items, self.scanned) or default}. Create a new plan"
 
     def _build_update(
         self, desired: DesiredProperties, approved_paths: frozenset[PropertyPath]
@@ -153,7 +153,7 @@ class Replanner:
         update = add_dependents(self.job.resource_type, desired, self.scanned.live or {})
         path_mismatch = find_plan_mismatch(self.scanned, desired.values, approved_paths)
         if mismatch := path_mismatch or update.find_plan_mismatch(self.job.items):
-            reason = f"{mismatch}; nothing was sent. Create a new plan, or {RESTORE_BY_HAND}"
+            reason = f"nothing was sent, because {mismatch}. Create a new plan, or {RESTORE_BY_HAND}"
             raise PlanNotApplicable(RevertStatus.FAILED, reason)
         return update
 

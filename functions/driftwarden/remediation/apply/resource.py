@@ -120,7 +120,9 @@ class ResourceReverter:
         answer = check_reverted(job.items, scanned)
         if not answer.is_yes:
             return job.build_result(RevertStatus.CHANGED, answer.reason)
-        return job.build_result(RevertStatus.REVERTED, "it already has the expected values; nothing was sent")
+        return job.build_result(
+            RevertStatus.REVERTED, "the resource already has the expected values, so nothing was sent"
+        )
 
     def _remove_children(
         self, scanned: ResourceScanResult, children: list[Addition], result: RevertResult
@@ -141,9 +143,9 @@ class ResourceReverter:
 
 def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
     if scanned.resource.outcome is Outcome.DELETED:
-        reason = "the resource was deleted; a new plan shows how to recreate it"
+        reason = "the resource was deleted. Create a new plan, which shows how to recreate it"
         return job.build_result(RevertStatus.CHANGED, reason)
-    return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "it could not be read")
+    return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "the resource could not be read")
 
 
 def _list_items_without_finding(job: RevertJob, scanned: ResourceScanResult) -> list[PlanItem]:

@@ -162,7 +162,11 @@ class Reverter:
             try:
                 self.store.update_baselines(state, edit, worker.lock, self.redactor)
             except StateError as error:
-                log.warning("The reverted properties stay unsettled until the next deploy. %s", error)
+                log.warning(
+                    "cdkd's state could not be updated, so the reverted properties stay marked as unsettled "
+                    "(possibly changed by a failed stack update) until the next stack update. %s",
+                    error,
+                )
 
     def _create_worker(
         self,
@@ -209,7 +213,10 @@ def format_unreadable_state(state: StackState) -> str:
 def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
     def pause(seconds: float) -> None:
         if stop.wait(seconds):
-            raise UpdateFailed("interrupted before the update could be verified")
+            raise UpdateFailed(
+                "the revert was interrupted before the update could be verified. Scan the stack to see "
+                "whether the update took effect"
+            )
 
     return pause
 
@@ -235,15 +242,18 @@ class _ConfirmationRecorder:
             )
             for path in sorted(job.paths, key=str)
         ]
-        advice = f"a later scan confirms it, or reports that it did not take effect by {due_at}"
+        advice = f"a later scan will confirm the revert, or report that it did not take effect by {due_at}"
         if problem := self._save(reverts):
-            advice = f"check it with a scan after {due_at}, because it could not be recorded: {problem}"
+            advice = (
+                f"check the result with a scan after {due_at}, because the revert could not be recorded for "
+                f"later scans to confirm: {problem}"
+            )
         return result.add_note(result.status, advice)
 
     def _save(self, reverts: list[UnconfirmedRevert]) -> str:
         """Store the reverts. Return why that failed, or ""."""
         if not self._control.has_bucket:
-            return "no deployment was found"
+            return "no Driftwarden deployment was found"
         try:
             with self._lock:
                 self._control.add_unconfirmed(self._ref, reverts)

@@ -129,7 +129,7 @@ class WriteVerifier:
         if not effects:
             return ""
         names = ", ".join(format_path(self._redact(effect).path) for effect in effects)
-        return f"also changed during the update, outside the plan: {names}"
+        return f"these properties also changed during the update, outside the plan: {names}"
 
     def _is_contradicted(self, after: Properties, remaining: Sequence[Difference]) -> bool:
         if not remaining:

@@ -31,7 +31,7 @@ from driftwarden.state.lock import StackLock
 
 log = logging.getLogger(__name__)
 
-_OVERLAP: Final = "a deploy may have overlapped this revert, so check the resource."
+_OVERLAP: Final = "a stack update may have overlapped this revert, so check the resource."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +80,10 @@ class RevertWorker:
             return self._redact(job.build_result(RevertStatus.FAILED, str(error)))
         except Exception as error:
             fault = log_internal_error(log, f"reverting {job.logical_id} ({job.resource_type}) failed", error)
-            reason = f"internal error ({fault}); check the resource before you retry"
+            reason = (
+                f"Driftwarden had an internal error ({fault}). The resource may have been changed, so check "
+                "it before you retry"
+            )
             return job.build_result(RevertStatus.FAILED, reason)
 
     def _find_overlap(self) -> str:
@@ -90,7 +93,10 @@ class RevertWorker:
         except (LockHeld, StateConflict) as error:
             return f"{_OVERLAP} {error}"
         except Exception as error:
-            return f"{_OVERLAP} The check for one failed ({type(error).__name__}); a scan shows why."
+            return (
+                f"{_OVERLAP} The check for a stack update failed ({type(error).__name__}). Run a scan to "
+                "see why."
+            )
         return ""
 
     def _create_reverter(self) -> ResourceReverter:

@@ -65,7 +65,7 @@ class ResourceWriter:
             removed_paths: The printed paths of the undeclared values that the update removes.
         """
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
-            return job.build_result(RevertStatus.FAILED, "it could not be read")
+            return job.build_result(RevertStatus.FAILED, "the resource could not be read")
         desired = complete.desired
         target = replace(scanned.record, properties={**scanned.record.properties, **desired.values})
         clients = self.clients
@@ -147,7 +147,10 @@ def _send_update(job: RevertJob, update: UpdateContext, baseline: ResolvedBaseli
 
     if not update.requests and not update.withheld:
         # Without a request there is nothing to wait for.
-        reason = f"no request can make this change, so nothing was sent; {RESTORE_BY_HAND}"
+        reason = (
+            "Driftwarden has no API request that can make this change, so nothing was sent. Instead, "
+            f"{RESTORE_BY_HAND}"
+        )
         return job.build_result(RevertStatus.NOT_CONVERGED, reason)
     return sent
 
@@ -202,13 +205,18 @@ class _ConvergenceWaiter:
                 result = _add_remaining(sent, check)
             elif result.status is RevertStatus.UNCONFIRMED:
                 cause = getattr(after, "reason", "") or "AWS did not respond"
-                result = sent.add_note(sent.status, f"it could not be read again: {cause}")
+                result = sent.add_note(
+                    sent.status, f"the resource could not be read again to verify the update: {cause}"
+                )
         return result
 
 
 def _add_remaining(sent: RevertResult, check: WriteCheck) -> RevertResult:
     result = replace(sent, remaining=check.remaining)
     if check.is_contradicted:
-        note = check.side_effects or "AWS returns a value that was not sent"
+        note = (
+            check.side_effects
+            or "AWS now returns a value that is neither the drifted value nor the value that the revert sent"
+        )
         return result.add_note(RevertStatus.NOT_CONVERGED, note)
     return result.add_note(sent.status, check.side_effects)

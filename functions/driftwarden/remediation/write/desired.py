@@ -129,9 +129,9 @@ def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterabl
     missing = [format_path(path) for path in unrecoverable if path[0] == key]
     if missing:
         return (
-            f"{', '.join(missing)} is recorded only as a mask or an unresolvable reference, and has no live "
-            f"value to keep; {DEPLOY_CHANGE} (if the value comes from a custom resource, force that "
-            "resource to update too)"
+            f"the expected value of {', '.join(missing)} is recorded only as a mask or an unresolvable "
+            f"reference, and there is no live value to keep. To restore the value, {DEPLOY_CHANGE} (if the "
+            "value comes from a custom resource, force that resource to update too)"
         )
     placeholder = find_new_placeholder(unwrap_secrets(value), live)
     if not placeholder:
@@ -145,7 +145,8 @@ def format_placeholder_refusal(key: str, placeholder: Placeholder) -> str:
     if path := format_path(placeholder.path):
         location += f" (at {path})"
     return (
-        f"{location} would be written with {placeholder.kind} in it instead of the value; {RESTORE_BY_HAND}"
+        f"{location} would be written with {placeholder.kind} in it instead of the real value. To avoid "
+        f"that, {RESTORE_BY_HAND}"
     )
 
 

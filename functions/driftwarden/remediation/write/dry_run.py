@@ -89,12 +89,16 @@ class DryRunner:
             return DryRun(blocker=Blocker(RefusalKind.REFUSED, redact(str(error))))
         except (ReadError, NotAddressableError, ResourceDeletedError) as error:
             reason = redact(str(error)).rstrip(".") or "the resource was deleted"
-            return DryRun(blocker=Blocker(RefusalKind.REFUSED, f"the update could not be checked: {reason}"))
+            return DryRun(
+                blocker=Blocker(
+                    RefusalKind.REFUSED, f"the update could not be checked in a dry run: {reason}"
+                )
+            )
 
         if update.withheld:
             return DryRun(blocker=Blocker(RefusalKind.UNRESOLVABLE, redact(min(update.withheld.values()))))
         if not update.requests:
-            reason = f"no request can make this change; {RESTORE_BY_HAND}"
+            reason = f"Driftwarden has no API request that can make this change. Instead, {RESTORE_BY_HAND}"
             return DryRun(blocker=Blocker(RefusalKind.UPDATE_NOT_SUPPORTED, reason))
         if self._check_access:
             denial = self._check_access(update, redact)

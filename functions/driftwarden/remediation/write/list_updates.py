@@ -27,7 +27,10 @@ def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop)
     # Without an operation that removes, extra elements stay. That is an error if nothing else differs.
     if not write.remove:
         if not to_add:
-            raise UpdateFailed(f"there is no expected value to restore for the extra {path} entries")
+            raise UpdateFailed(
+                f"{path} has only extra entries, and Driftwarden can add entries to this list but cannot "
+                "remove them"
+            )
         to_remove = []
 
     if write.add == write.remove:

@@ -21,7 +21,10 @@ def build_request(
         UpdateFailed: `params` is ABSENT because the state lacks an identifier.
     """
     if params is ABSENT:
-        raise UpdateFailed(f"the declaration of {update.record.logical_id} lacks a parameter for {operation}")
+        raise UpdateFailed(
+            f"the stack's definition of {update.record.logical_id} lacks a value that {operation} needs as "
+            "a parameter"
+        )
     request = dict(params)
     for path, value in values.items():
         request = replace_value(request, tuple(path.split(".")), value)

@@ -145,8 +145,8 @@ class LiveSender:
                 raise _build_validation_error(operation.label) from error
             except BotoCoreError as error:
                 raise UpdateFailed(
-                    f"{operation.label} got no response ({type(error).__name__}), so it may or may not "
-                    "have taken effect"
+                    f"{operation.label} got no response ({type(error).__name__}), so it may or may not have "
+                    "taken effect. Check the resource before you retry"
                 ) from error
 
     def _require_unchanged_stack(self, operation: WriteOperation) -> None:
@@ -168,7 +168,7 @@ class DryRunSender:
         """Validate a request, and return placeholders in the shape of its response. Raises UpdateFailed."""
         api = read_context.access.clients.retrying_client(operation.service, region).meta.service_model
         if operation.name not in api.operation_names:
-            raise UpdateFailed(f"the installed botocore does not know {operation.label}; upgrade it")
+            raise UpdateFailed(f"the installed botocore does not know {operation.label}. Upgrade botocore")
 
         model = api.operation_model(operation.name)
         tokens = dict.fromkeys(model.idempotent_members, str(uuid.uuid4()))  # botocore would add them.

@@ -106,7 +106,7 @@ class UpdateContext(UpdateValues):
             try:
                 refresh_main_response(self.read_context)
             except (EmptyResponseError, NotAddressableError) as error:
-                raise UpdateFailed(f"cannot check that the update is safe: {error}") from error
+                raise UpdateFailed(f"Driftwarden cannot check that the update is safe: {error}") from error
         return self.read_context.get(path, default)
 
     def diff_entries(self, path: str, key: str) -> tuple[list[Any], list[Any]]:
@@ -180,14 +180,13 @@ class UpdateContext(UpdateValues):
         placeholder = find_request_placeholder(params, (self.live, *self.read_context.responses.values()))
         if placeholder is not None:
             raise UpdateWithheld(
-                f"{declared.label} was not sent: "
-                f"{format_path(placeholder.path)} would hold {placeholder.kind} instead "
-                "of the value"
+                f"{declared.label} was not sent, because {format_path(placeholder.path)} would hold "
+                f"{placeholder.kind} instead of the real value"
             )
         if self.has_timed_out:
             raise UpdateFailed(
-                f"{declared.label} was not sent, because {self.id} was still being updated when the "
-                "wait timed out; revert again when AWS has finished"
+                f"{declared.label} was not sent, because {self.id} was still being updated when the wait "
+                "timed out. Revert again when AWS has finished"
             )
         if isinstance(self._sender, DryRunSender):
             return self._sender.simulate(self.read_context, declared, params, self.region)

@@ -70,7 +70,7 @@ def apply_update(update: UpdateContext) -> None:
 def _run_final_writes(update: UpdateContext) -> None:
     _run_writes(update)
     if update.has_timed_out:
-        raise UpdateInProgress("it was still being updated when the wait timed out")
+        raise UpdateInProgress("the resource was still being updated when the wait timed out")
 
 
 def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> None:

@@ -191,7 +191,7 @@ TRAIL = ResourceType(
             request_path="KmsKeyId",
             effect=by_direction(
                 changed="reading new log files requires access to the expected key",
-                removed="new log files can be read without access to a key",
+                removed="new log files can be read without access to a KMS key",
             ),
         ),
         "S3BucketName": Prop(write=_UPDATE),
@@ -208,7 +208,7 @@ TRAIL = ResourceType(
             ("IncludeGlobalServiceEvents",),
             on=("IsMultiRegionTrail",),
             when=lambda trail: trail.get("IsMultiRegionTrail") is True,
-            reason="a multi-region trail must include them",
+            reason="a multi-region trail must include global service events",
             value=True,
             evidence=CDKD_PROVIDER,
         ),

@@ -59,7 +59,8 @@ CONFIGURATION_RECORDER = ResourceType(
     properties={
         "Recording": Prop(
             initial_value=True,
-            refuse="start the recorder with `aws configservice start-configuration-recorder`",
+            refuse="Driftwarden cannot start or stop a recorder. Start the recorder with `aws configservice "
+            "start-configuration-recorder`",
             evidence="registry schema: StartedOnCreate is true by default",
         )
     },

@@ -168,7 +168,7 @@ REPOSITORY = ResourceType(
             request_path="lifecyclePolicyText",
             serialize=lambda policy: policy["LifecyclePolicyText"],
             warn=RevertWarning(
-                "images that the expected policy expires are deleted within a day",
+                "images that expire under the expected lifecycle policy are deleted within a day",
                 lambda desired, live: desired != live and not becomes_empty(desired, live),
             ),
             never_defaulted=True,

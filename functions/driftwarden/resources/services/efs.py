@@ -91,7 +91,7 @@ _FILE_SYSTEM_CHILDREN = (
         removal=Removal(
             Write("DeleteAccessPoint", {"AccessPointId": "{child.AccessPointId}"}),
             resources=("{child.AccessPointArn}",),
-            warning="clients can no longer mount through the access point; the files are kept",
+            warning="clients can no longer mount through the access point, but the files are kept",
         ),
     ),
 )
@@ -174,7 +174,10 @@ FILE_SYSTEM = ParentType(
             write=_FILE_SYSTEM_POLICY,
             remove=Write("DeleteFileSystemPolicy", {"FileSystemId": "{id}"}),
             request_path="Policy",
-            warn=RevertWarning("any client that reaches a mount target has access", becomes_empty),
+            warn=RevertWarning(
+                "the file system has no policy, so any client that reaches a mount target has access",
+                becomes_empty,
+            ),
             evidence=RECORDED,
         ),
         "FileSystemProtection": Prop(
@@ -188,8 +191,12 @@ FILE_SYSTEM = ParentType(
         "FileSystemProtection.ReplicationOverwriteProtection": Prop(
             initial_value="ENABLED",
             evidence="UpdateFileSystemProtection reference",
-            warn=RevertWarning("a replication may overwrite its files", becomes("DISABLED")),
-            refuse=RevertWarning("only replication can set this value", becomes("REPLICATING")),
+            warn=RevertWarning(
+                "a replication may overwrite the files of this file system", becomes("DISABLED")
+            ),
+            refuse=RevertWarning(
+                "only EFS replication can set the value REPLICATING", becomes("REPLICATING")
+            ),
         ),
         "FileSystemTags": Prop(tag_list, response_path="Tags", empty=[], write=_TAGS),
         "KmsKeyId": Prop(),
@@ -216,7 +223,7 @@ FILE_SYSTEM = ParentType(
             write=_THROUGHPUT,
             unset="bursting",
             effect=(
-                RevertWarning("the mode cannot change again for 24 hours", becomes("provisioned")),
+                RevertWarning("the throughput mode cannot change again for 24 hours", becomes("provisioned")),
                 RevertWarning("the file system's throughput limit and costs change"),
             ),
             initial_value="bursting",

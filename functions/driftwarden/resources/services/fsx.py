@@ -299,7 +299,7 @@ FILE_SYSTEM = ResourceType(
                 ),
                 "MetadataConfiguration.Mode": Prop(
                     warn=RevertWarning(
-                        "FSx rejects this if the automatic mode would lower the metadata IOPS",
+                        "FSx rejects the update if the automatic mode would lower the metadata IOPS",
                         becomes("AUTOMATIC"),
                     ),
                     evidence="UpdateFileSystemLustreMetadataConfiguration reference",
@@ -341,7 +341,7 @@ FILE_SYSTEM = ResourceType(
             "ThroughputCapacity",
             extra_props={
                 "Options": Prop(
-                    unreadable_reason="used only when the file system is deleted",
+                    unreadable_reason="it is used only when the file system is deleted",
                     evidence="DeleteFileSystemOpenZFSConfiguration reference",
                 ),
                 "RootVolumeConfiguration.NfsExports.*.ClientConfigurations": TERRAFORM_SET,
@@ -354,7 +354,7 @@ FILE_SYSTEM = ResourceType(
             empty=0,
             write=_SETTINGS,
             unset=ABSENT,
-            warn="the increase is permanent, and storage optimization takes hours",
+            warn="the storage increase is permanent, and storage optimization takes hours",
             refuse=RevertWarning("storage cannot shrink", decreases),
         ),
         "StorageType": Prop(

@@ -213,7 +213,9 @@ KEY = ParentType(
         "Enabled": Prop(
             default=True,
             write=(_ENABLE, _DISABLE),
-            warn=RevertWarning("the key can be used again", becomes(True), restates=("E-KMS-OFF",)),
+            warn=RevertWarning(
+                "the key is enabled, so it can be used again", becomes(True), restates=("E-KMS-OFF",)
+            ),
             evidence=SCHEMA_DESCRIPTION,
         ),
         "KeyPolicy": Prop(
@@ -269,7 +271,8 @@ ALIAS = ResourceType(
         "TargetKeyId": Prop(
             non_empty(),
             write=_ALIAS,
-            warn="data already encrypted through the alias still needs the current key",
+            warn="the alias points to another key, but data already encrypted through the alias still needs "
+            "the current key",
         ),
     },
 )

@@ -151,7 +151,7 @@ _LOG_GROUP_CHILDREN = (
         is_costly=True,
         created_by="PutResourcePolicy",
         effect="An added resource policy changes who has access",
-        removal="it can also contain the statements that log deliveries need",
+        removal="the policy can also contain the statements that log deliveries need",
     ),
     ChildCollection(
         name="SubscriptionFilters",
@@ -353,7 +353,7 @@ SUBSCRIPTION_FILTER = ResourceType(
             ("RoleArn",),
             on=("DestinationArn",),
             when=lambda subscription: ":lambda:" in str(subscription.get("DestinationArn")),
-            reason="a function is invoked without a role",
+            reason="CloudWatch Logs invokes a Lambda function without a role",
             evidence=ERROR_MESSAGE,
         ),
     ),

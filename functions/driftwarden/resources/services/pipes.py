@@ -9,7 +9,7 @@ from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 
 _PARAMETERS = Prop(
-    refuse="Cloud Control cannot read a pipe's parameters; restore them with `aws pipes update-pipe`"
+    refuse="Cloud Control cannot read a pipe's parameters. Restore them with `aws pipes update-pipe`"
 )
 
 PIPE = ResourceType(

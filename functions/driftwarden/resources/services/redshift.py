@@ -111,7 +111,7 @@ CLUSTER = ResourceType(
             evidence=TEMPLATE_REFERENCE,
         ),
         "ClusterType": Prop(
-            unreadable_reason="derived from the number of nodes",
+            unreadable_reason="it is derived from the number of nodes",
             evidence="Cluster reference: the response has no such field",
         ),
         "DestinationRegion": Prop(never_defaulted=True, evidence="EnableSnapshotCopy reference"),
@@ -133,7 +133,7 @@ CLUSTER = ResourceType(
         "NumberOfNodes": Prop(
             controlled_by=_accept_scheduled_resize("NumberOfNodes"), evidence="ScheduledActionType reference"
         ),
-        "Port": Prop(unreadable_reason="returned only as part of the endpoint", evidence=RECORDED),
+        "Port": Prop(unreadable_reason="it is returned only as part of the endpoint", evidence=RECORDED),
         "PubliclyAccessible": Prop(
             earlier_defaults=(True,),
             evidence="terraform-provider-aws issue 41041: new clusters were public until January 2025",

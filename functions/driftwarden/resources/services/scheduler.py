@@ -74,7 +74,10 @@ SCHEDULE = ResourceType(
         "Description": Prop(write=_SCHEDULE),
         "EndDate": Prop(iso_time, write=_SCHEDULE, never_defaulted=True, evidence=SCHEMA_DESCRIPTION),
         "FlexibleTimeWindow": Prop(
-            write=_SCHEDULE, refuse=RevertWarning("a schedule requires FlexibleTimeWindow", becomes_empty)
+            write=_SCHEDULE,
+            refuse=RevertWarning(
+                "the revert would unset the value, but a schedule requires FlexibleTimeWindow", becomes_empty
+            ),
         ),
         "GroupName": Prop(read=_read_group),
         "KmsKeyArn": Prop(
@@ -82,7 +85,10 @@ SCHEDULE = ResourceType(
         ),
         "Name": Prop(),
         "ScheduleExpression": Prop(
-            write=_SCHEDULE, refuse=RevertWarning("a schedule requires an expression", becomes_empty)
+            write=_SCHEDULE,
+            refuse=RevertWarning(
+                "the revert would unset the value, but a schedule requires an expression", becomes_empty
+            ),
         ),
         "ScheduleExpressionTimezone": Prop(write=_SCHEDULE, initial_value="UTC", evidence=RECORDED),
         "StartDate": Prop(iso_time, write=_SCHEDULE),
@@ -98,7 +104,11 @@ SCHEDULE = ResourceType(
             evidence="Terraform's aws_scheduler_schedule: state",
         ),
         "Target": Prop(
-            _target, write=_SCHEDULE, refuse=RevertWarning("a schedule requires a target", becomes_empty)
+            _target,
+            write=_SCHEDULE,
+            refuse=RevertWarning(
+                "the revert would unset the value, but a schedule requires a target", becomes_empty
+            ),
         ),
         "Target.EcsParameters.PlatformVersion": Prop(
             kind=ComparisonKind.CHOSEN, evidence="Amazon ECS, RunTask: LATEST if omitted"
@@ -121,7 +131,8 @@ SCHEDULE = ResourceType(
             ("StartDate",),
             on=(),
             when=_has_started,
-            reason="an update rejects a date in the past; a rate then counts from the update",
+            reason="Scheduler rejects an update with a start date in the past. Without a start date, a rate "
+            "counts from the time of the update",
             evidence=ERROR_MESSAGE,
         ),
     ),

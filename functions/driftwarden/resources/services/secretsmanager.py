@@ -124,10 +124,11 @@ SECRET = ParentType(
             fails_silently=True,
             write=_SECRET,
             warn=by_direction(
-                changed="readers need the new key; without kms:Decrypt on the current key and kms:Encrypt on "
-                "a new customer key, the stored versions keep the current key",
-                removed="the secret gets the AWS managed key, which other accounts cannot use; without "
-                "kms:Decrypt on the current key, the stored versions keep that key",
+                changed="readers of the secret need access to the new KMS key. The stored versions keep the "
+                "current key unless the revert has kms:Decrypt on the current key and, if the new "
+                "key is customer managed, kms:Encrypt on the new key",
+                removed="the secret gets the AWS managed key, which other accounts cannot use. The stored "
+                "versions keep the current key unless the revert has kms:Decrypt on it",
                 is_set=lambda key: not str(key).endswith("alias/aws/secretsmanager"),
                 restates=("E-KEY-AWS",),
             ),
@@ -143,7 +144,7 @@ SECRET = ParentType(
             write=_REPLICAS,
             serialize=map_items(pick("Region", "KmsKeyId")),
             warn=RevertWarning(
-                "a removed replica is deleted, even if it is in use",
+                "each replica that the revert removes is deleted, even if it is in use",
                 removes_keyed_elements("Region"),
                 loses_data=True,
             ),
@@ -160,7 +161,7 @@ SECRET = ParentType(
 )
 
 _ROTATION_SETTING = Prop(
-    refuse="an update of the schedule can rotate the secret at once",
+    refuse="an update of the rotation schedule can rotate the secret immediately",
     evidence="RotateSecret reference: RotateImmediately is true by default",
 )
 

@@ -75,7 +75,7 @@ SERVICE = ResourceType(
         "Description": Prop(empty=""),
         "DnsConfig": Prop(),
         "DnsConfig.NamespaceId": Prop(
-            unreadable_reason="deprecated; returned as the top-level NamespaceId",
+            unreadable_reason="it is deprecated, and is returned as the top-level NamespaceId",
             evidence="DnsConfig reference: deprecated",
         ),
         "HealthCheckConfig": Prop(),

@@ -21,7 +21,8 @@ MAIL_MANAGER_INGRESS_POINT = ResourceType(
     name="AWS::SES::MailManagerIngressPoint",
     properties={
         "StatusToUpdate": Prop(
-            unreadable_reason="a deploy-time option, returned as Status", evidence=NOT_IN_RESPONSE
+            unreadable_reason="it is an option for stack updates, and is returned as Status",
+            evidence=NOT_IN_RESPONSE,
         )
     },
 )

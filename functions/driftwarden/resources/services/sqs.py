@@ -116,7 +116,9 @@ QUEUE = ParentType(
         "KmsMasterKeyId": Prop(
             empty="",
             write=_ATTRIBUTES,
-            warn=RevertWarning("producers and consumers without access to that key fail", sets_another_value),
+            warn=RevertWarning(
+                "producers and consumers without access to the expected KMS key fail", sets_another_value
+            ),
             kind=ComparisonKind.TEXT,
             never_defaulted=True,
             evidence=f"GetQueueAttributes reference; {RECORDED}",
@@ -176,7 +178,7 @@ QUEUE = ParentType(
             ("SqsManagedSseEnabled",),
             on=("KmsMasterKeyId",),
             when=lambda queue: is_set(queue, "KmsMasterKeyId"),
-            reason="a queue has one kind of encryption",
+            reason="a queue can use either SSE-SQS or SSE-KMS, but not both",
             value=False,
             is_automatic=True,
             is_replaced=True,
@@ -186,7 +188,7 @@ QUEUE = ParentType(
             ("KmsMasterKeyId",),
             on=("SqsManagedSseEnabled",),
             when=lambda queue: flag(queue.get("SqsManagedSseEnabled")),
-            reason="a queue has one kind of encryption",
+            reason="a queue can use either SSE-SQS or SSE-KMS, but not both",
             value="",
             evidence=CDKD_PROVIDER,
         ),
@@ -256,7 +258,8 @@ QUEUE_POLICY = ResourceType(
     properties={
         "PolicyDocument": Prop(write=_POLICY),
         "Queues": Prop(
-            refuse="set the policy of each queue by hand",
+            refuse="Driftwarden does not change which queues have this policy. Set the policy of each queue "
+            "manually",
         ),
     },
     recreation=Recreation((_POLICY,)),

@@ -43,7 +43,9 @@ def _check_value_known(update: CheckedUpdate) -> None:
     A SecureString is read encrypted, and writing that back would destroy the secret.
     """
     if _ENCRYPTED in (update.get("main.Type"), update.desired.get("Type")):
-        raise UpdateFailed("the value of a SecureString is not read, and any update would overwrite it")
+        raise UpdateFailed(
+            "Driftwarden does not read the value of a SecureString, and any update would overwrite that value"
+        )
     if not update.desired.get("Value"):
         raise UpdateFailed("the expected values have no value for the parameter")
 
@@ -118,7 +120,7 @@ _POLICIES = ChildCollection(
     is_optional=True,
     created_by="PutResourcePolicy",
     effect="An added resource policy changes who can read the parameter",
-    removal="AWS RAM may have attached it, and then its share must be deleted",
+    removal="AWS RAM may have attached the policy, in which case the resource share must be deleted instead",
 )
 
 PARAMETER = ParentType(
@@ -184,13 +186,17 @@ PARAMETER = ParentType(
             response_path="described.0.Tier",
             write=_PUT,
             effect=RevertWarning("advanced parameters incur charges", becomes("Advanced")),
-            refuse=RevertWarning("an advanced parameter cannot become a standard one", becomes("Standard")),
+            refuse=RevertWarning(
+                "an advanced parameter cannot become a standard parameter", becomes("Standard")
+            ),
             evidence=BUG_REPORT,
         ),
         "Type": Prop(
             write=_PUT,
             refuse=RevertWarning(
-                "the value of a SecureString is not read", lambda desired, live: _ENCRYPTED in (desired, live)
+                "Driftwarden does not read the value of a SecureString, which a change of the type must "
+                "send again",
+                lambda desired, live: _ENCRYPTED in (desired, live),
             ),
         ),
         "Value": Prop(

@@ -45,8 +45,8 @@ def _serialize_destination(value: dict[str, Any]) -> dict[str, Any]:
 def _check_definition_read(update: CheckedUpdate) -> None:
     if update.get("main.definition") is ABSENT:
         raise UpdateFailed(
-            "the request must repeat the definition, which could not be decrypted; check that the "
-            "state machine's key is enabled, and grant kms:Decrypt on it"
+            "the request must repeat the definition, which could not be decrypted. Check that the state "
+            "machine's key is enabled, and grant kms:Decrypt on it"
         )
 
 
@@ -75,7 +75,7 @@ _DEFINITION = Prop(
     write=_STATE_MACHINE,
     request_path="definition",
     serialize=json_document.write,
-    effect="the current definition is overwritten; running executions keep using it",
+    effect="the current definition is overwritten, but running executions keep using it",
     evidence="DescribeStateMachine reference",
 )
 
@@ -113,7 +113,7 @@ STATE_MACHINE = ResourceType(
             unset={"Type": "AWS_OWNED_KEY"},
             warn=by_direction(
                 changed="executions and their readers need access to the expected key",
-                removed="an AWS owned key replaces the customer managed one, so no key policy limits access",
+                removed="an AWS owned key replaces the customer managed key, so no key policy limits access",
                 is_set=lambda config: mapping_or_empty(config).get("KmsKeyId"),
             ),
             initial_value={"Type": "AWS_OWNED_KEY"},

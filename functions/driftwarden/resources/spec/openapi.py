@@ -30,8 +30,9 @@ from driftwarden.resources.spec.responses import get_path
 
 EXTENSION_PREFIX: Final = "x-amazon-apigateway-"
 REIMPORT: Final = (
-    "the OpenAPI definition sets it, and a deploy imports that only if it changed; restore it by hand, "
-    "or change the definition (for example `info.version`) and deploy"
+    "the OpenAPI definition sets this value, and a stack update imports the definition only if the "
+    "definition changed. Restore the value manually, or change the definition (for example `info.version`) "
+    "and deploy the stack"
 )
 """The advice for drift in a part that the definition creates."""
 

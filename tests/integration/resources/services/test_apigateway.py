@@ -121,7 +121,7 @@ def test_deployment_rollback_warns(stage: Api) -> None:
     operations = stage.assert_round_trip("Stage", lambda: stage.patch_stage(edit), "DeploymentId")
     assert operations == [build_replace_op("/deploymentId", stage.deployment)]
     stage.patch_stage(edit)
-    assert any("serves another deployment" in text for text in stage.sandbox.list_warnings())
+    assert any("switches to the expected deployment" in text for text in stage.sandbox.list_warnings())
 
 
 STAGE = make_record(

@@ -195,7 +195,7 @@ def test_empty_baseline_deletes_access_logs() -> None:
 def test_auto_deploy_stage_keeps_deployment() -> None:
     live_responses = {"GetStage": {"StageName": "live", "AutoDeploy": True, "DeploymentId": "d2"}}
     assert (
-        capture_failed_update(STAGE, live_responses, {"DeploymentId": "d1"}, because="deploys automatically")
+        capture_failed_update(STAGE, live_responses, {"DeploymentId": "d1"}, because="has AutoDeploy enabled")
         == []
     )
 
@@ -208,7 +208,7 @@ def test_deployment_rollback_warns(sandbox: Sandbox, monkeypatch: pytest.MonkeyP
     calls = api.assert_round_trip("Stage", lambda: api.stage.update(DeploymentId="d2"), "DeploymentId")
     assert [params["DeploymentId"] for _, params in calls] == ["d1"]
     api.stage["DeploymentId"] = "d2"
-    assert any("serves another deployment" in text for text in sandbox.list_warnings())
+    assert any("switches to the expected deployment" in text for text in sandbox.list_warnings())
 
 
 @pytest.fixture

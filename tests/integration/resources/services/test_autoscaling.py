@@ -107,7 +107,7 @@ def test_scaled_capacity_is_never_sent(group: Group, scale: Callable[[Any], None
 
     assert group.sandbox.revert() == []
 
-    assert "scaling sets its DesiredCapacity" in group.sandbox.list_refusal_reasons()[0]
+    assert "sets the group's DesiredCapacity" in group.sandbox.list_refusal_reasons()[0]
     assert group.sandbox.calls == []
 
 

@@ -67,7 +67,7 @@ def test_never_creates_or_deletes_replicas(recorded: list[Any]) -> None:
         RECORD,
         build_table_responses(REGION, REMOTE_REGION),
         {"Replicas": recorded},
-        because="replicas must be created or deleted by hand",
+        because="does not create or delete replicas",
     )
     assert requests == []
 

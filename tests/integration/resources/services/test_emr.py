@@ -142,7 +142,7 @@ def test_instance_type_change_is_refused(sandbox: Sandbox) -> None:
     sandbox.record("Spark", "AWS::EMR::Cluster", cluster, {"Name": "spark"}, observedProperties=recorded)
 
     assert sandbox.list_refusal_reasons() == [
-        "Instances: the instances of a running cluster can change only in number"
+        "Instances: only the number of instances can change in a running cluster"
     ]
 
 

@@ -93,7 +93,7 @@ def test_reenabling_rule_warns(rule: RuleFixture) -> None:
     )
     assert params["State"] == "ENABLED"
     rule.events.disable_rule(Name="orders", EventBusName="shop")
-    assert any("fires again" in text for text in rule.sandbox.list_warnings())
+    assert any("invokes its targets again" in text for text in rule.sandbox.list_warnings())
 
 
 def test_only_added_target_is_removed(rule: RuleFixture) -> None:

@@ -185,7 +185,7 @@ class TestManagedPolicy:
         plan = self.sandbox.plan()
         reasons = [item.cannot for removal in plan.removals for item in removal.items]
         reasons += [refusal.reason for refusal in plan.refused]
-        assert any("which would lose permissions" in reason for reason in reasons)
+        assert any("take its permissions away from them" in reason for reason in reasons)
         self.sandbox.revert()
         assert not any(name.startswith("Detach") for name in self.sandbox.list_writes())
 

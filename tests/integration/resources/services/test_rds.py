@@ -266,7 +266,7 @@ def test_zero_interval_disables_monitoring() -> None:
 @pytest.mark.parametrize("name", ["VPCSecurityGroups", "Port", "AllocatedStorage"])
 def test_cluster_managed_settings_are_refused(name: str) -> None:
     record, responses = stub_instance(DBClusterIdentifier="orders-cluster")
-    with pytest.raises(UpdateFailed, match="revert the cluster"):
+    with pytest.raises(UpdateFailed, match="Revert the cluster"):
         capture_writes(record, responses, {name: ["sg-1"] if name.startswith("VPC") else 100})
 
 

@@ -121,7 +121,7 @@ def test_undeclared_replica_is_never_deleted(sandbox: Sandbox) -> None:
     )
     sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     (reason,) = sandbox.list_refusal_reasons()
-    assert "a removed replica is deleted" in reason
+    assert "each replica that the revert removes is deleted" in reason
     sandbox.clear_calls()
     sandbox.revert()
     assert sandbox.calls == []

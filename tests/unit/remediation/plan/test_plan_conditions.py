@@ -181,7 +181,7 @@ REMOVAL = Removal(Mock(), (), "warning")
             "",
         ),
         (
-            "it holds data",
+            "the property holds data",
             {},
             None,
             "",

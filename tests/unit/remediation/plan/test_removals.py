@@ -146,7 +146,7 @@ def test_retention_is_shortened_only_if_selected_and_a_store_of_data_is_never_re
     if all(isinstance(value, int) for value in live.values()):
         assert (item.cannot, item.safeguard) == ("", "the revert loses data")
     else:
-        assert (item.cannot, item.how) == (f"it holds data: {reason}", "")
+        assert (item.cannot, item.how) == (f"the property holds data: {reason}", "")
 
 
 def test_every_declared_data_loss_has_a_case() -> None:

@@ -103,7 +103,8 @@ def test_write_only_object_with_a_create_only_field_is_left_out_with_a_warning()
     patch = make_patch("Pipes::Pipe", {"Description": "b"}, {"Description": "a"}, template)
     assert [operation["path"] for operation in patch.operations] == ["/Description"]
     assert [warning.text for warning in patch.warnings] == [
-        "SourceParameters cannot be read or sent again; check it afterwards"
+        "SourceParameters cannot be read or sent again, so the update leaves it out. Check its value after the "
+        "revert"
     ]
 
 
@@ -152,7 +153,7 @@ def test_plan_refuses_if_a_write_only_value_is_unknown(
     step, refusals = plan_connection(password, observed=observed, leaves=leaves)
     assert step is None
     assert refusals[0].kind is RefusalKind.UPDATE_NOT_SUPPORTED
-    assert "Password is write-only and its value is unknown; restore the value in" in refusals[0].reason
+    assert "Password is write-only and its value is unknown. Instead, restore the value" in refusals[0].reason
 
 
 def test_write_only_text_that_cloudformation_may_have_damaged_is_not_resent() -> None:
@@ -330,7 +331,9 @@ def test_invalid_value_is_refused_and_other_properties_are_reverted() -> None:
     step, (refusal,) = plan_subject("AWS::VpcLattice::Rule", live, observed=observed)
     assert step is not None
     assert step.step.properties == ("Action",)
-    assert refusal.reason.startswith("Priority violates the `type` of the registry schema; restore")
+    assert refusal.reason.startswith(
+        "Priority violates the `type` constraint of the registry schema. Instead, restore"
+    )
 
 
 def test_limit_that_a_returned_value_exceeds_is_not_applied() -> None:

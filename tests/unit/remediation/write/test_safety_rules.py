@@ -123,11 +123,11 @@ UNSAFE: Final = (
         "RDS::DBInstance", "its cluster", {"DeletionProtection": True}, {"DBClusterIdentifier": "c"}
     ),
     UnsafeUpdate("ElastiCache::CacheCluster", "pending", {"SnapshotRetentionLimit": 1}, PENDING),
-    UnsafeUpdate("ApiGatewayV2::Stage", "automatically", {"DeploymentId": "d", "AutoDeploy": True}),
-    UnsafeUpdate("AutoScaling::AutoScalingGroup", "scaling sets", {"DesiredCapacity": 1}),
+    UnsafeUpdate("ApiGatewayV2::Stage", "has AutoDeploy", {"DeploymentId": "d", "AutoDeploy": True}),
+    UnsafeUpdate("AutoScaling::AutoScalingGroup", "undo that scaling", {"DesiredCapacity": 1}),
     UnsafeUpdate("CloudWatch::Alarm", "target tracking", {"Threshold": 1}, physical_id="TargetTracking-a"),
     UnsafeUpdate("Cognito::UserPool", "second factors", {"EnabledMfas": ["SMS_MFA"]}),
-    UnsafeUpdate("DynamoDB::GlobalTable", "by hand", {"Replicas": [{"Region": "eu-west-1"}]}),
+    UnsafeUpdate("DynamoDB::GlobalTable", "do that manually", {"Replicas": [{"Region": "eu-west-1"}]}),
     UnsafeUpdate("DynamoDB::Table", "Auto Scaling", UNITS),
     UnsafeUpdate(
         "DynamoDB::Table",

@@ -287,7 +287,7 @@ def test_elements_stay_without_a_remove_operation(run_update: RunUpdate) -> None
     assert run_list_update(run_update, spec, ["a"], ["b"]) == [
         ("AddUserToGroup", {"UserName": "it", "GroupName": "b"})
     ]
-    with pytest.raises(UpdateFailed, match="no expected value to restore for the extra List entries"):
+    with pytest.raises(UpdateFailed, match="List has only extra entries"):
         run_list_update(run_update, spec, ["a", "b"], ["b"])
     assert "no way to unset it" in find_unwritable_reason(spec, "List", {"List": []})
 
@@ -509,8 +509,8 @@ def test_polling_timeout_fails(run_update: RunUpdate) -> None:
 @pytest.mark.parametrize(
     ("spec", "top", "value", "message"),
     [
-        (make_queue_type(), "Delay", 1, "Driftwarden has no write for Delay"),
-        (make_queue_type(make_write()), "Policy", 1, "Driftwarden has no write for Policy"),
+        (make_queue_type(), "Delay", 1, "Driftwarden does not support updating Delay"),
+        (make_queue_type(make_write()), "Policy", 1, "Driftwarden does not support updating Policy"),
         (make_queue_type(make_write()), "Delay", "", "no way to unset it"),
         (make_queue_type(make_write()), "Delay", 1, ""),
         (make_type_with_unset(3), "Delay", "", ""),

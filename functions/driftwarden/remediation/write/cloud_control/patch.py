@@ -89,9 +89,16 @@ def build_patch(
     problems = {**builder.validator.find_problems(model), **notes.unknown}
     # A problem in an unchanged property blocks every revert. One in a drifted property blocks only that.
     if blocking := [reason for top, reason in sorted(problems.items()) if top not in drifted]:
-        return Patch(refused=_refuse(drifted, f"Cloud Control sends all properties, and {blocking[0]}"))
+        return Patch(
+            refused=_refuse(
+                drifted,
+                f"a Cloud Control update sends all properties, even unchanged ones, and {blocking[0]}",
+            )
+        )
     if problems:
-        return Patch(refused={top: f"{reason}; {RESTORE_BY_HAND}" for top, reason in problems.items()})
+        return Patch(
+            refused={top: f"{reason}. Instead, {RESTORE_BY_HAND}" for top, reason in problems.items()}
+        )
 
     unchanged_model, _ = builder.build(())
     # Equal models mean that the revert has no effect. A write-only value is the exception, because `build`
@@ -102,7 +109,7 @@ def build_patch(
 
 
 def _refuse(names: Collection[str], reason: str) -> dict[str, str]:
-    return dict.fromkeys(sorted(names), f"{reason}; {RESTORE_BY_HAND}")
+    return dict.fromkeys(sorted(names), f"{reason}. Instead, {RESTORE_BY_HAND}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

@@ -69,7 +69,10 @@ class WriteOnlyRestorer:
         """Change `model` in place. Values in `current`, which a service API returned, take precedence."""
         for path in self._paths.unsendable:
             notes.warnings.append(
-                UpdateWarning(f"{'.'.join(path)} cannot be read or sent again; check it afterwards")
+                UpdateWarning(
+                    f"{'.'.join(path)} cannot be read or sent again, so the update leaves it out. Check its "
+                    "value after the revert"
+                )
             )
 
         from_template = []
@@ -85,7 +88,7 @@ class WriteOnlyRestorer:
         if from_template:
             text = (
                 f"AWS does not return the current value of {', '.join(from_template)}, so the update sends "
-                "the template's, which overwrites any manual change"
+                "the template's value, which overwrites any manual change"
             )
             notes.warnings.append(UpdateWarning(text))
 

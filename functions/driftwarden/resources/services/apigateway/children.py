@@ -119,7 +119,7 @@ REST_API_CHILDREN = (
         removal=Removal(
             Write("DeleteResource", {**_API, "resourceId": "{child.id}"}),
             resources=(_ARN + "/resources/{child.id}",),
-            warning="the path is missing from the next deployment",
+            warning="the path is no longer served after the next deployment of the API",
             has_dependents=_has_methods_or_subresources,
         ),
     ),

@@ -64,8 +64,9 @@ _STAGE = Expansion(
             resource_type="AWS::ApiGateway::Stage",
             calls=(GET_STAGE,),
             read=read_live_stages,
-            advice="only a new deployment writes the stage; restore it with `aws apigateway create-stage` "
-            "or `update-stage`, or give this resource a new logical id and deploy",
+            advice="the stage is written only when a new API deployment is created. Restore the stage with "
+            "`aws apigateway create-stage` or `update-stage`, or give this resource a new logical id "
+            "and deploy the stack",
             controlled_by=_follow_other_deployments,
             get_lasting_id=_identify_stage,
         )

@@ -130,21 +130,23 @@ METHOD = ResourceType(
             write=_METHOD,
             default=False,
             warn=RevertWarning(
-                "the method can be called without an API key once it is deployed",
+                "the method can be called without an API key once the API is deployed",
                 becomes(False),
                 restates=("P-API-KEYREQ",),
             ),
             evidence="PutMethod reference",
         ),
         "AuthorizationScopes": Prop(
-            write=_AUTHORIZE, unset=[], effect="the accepted token scopes change after the next deployment"
+            write=_AUTHORIZE,
+            unset=[],
+            effect="the accepted token scopes change after the next deployment of the API",
         ),
         "AuthorizationType": Prop(
             initial_value="NONE",
             evidence="Method reference: NONE is open access",
             write=_AUTHORIZE,
             warn=RevertWarning(
-                "anyone can call the method after the next deployment",
+                "anyone can call the method after the next deployment of the API",
                 becomes("NONE"),
                 restates=("P-API-AUTH",),
             ),
@@ -164,7 +166,8 @@ METHOD = ResourceType(
             request_path="/",
             serialize=_serialize_integration,
             refuse=RevertWarning(
-                f"UpdateIntegration cannot make this change; {RESTORE_BY_HAND}", _needs_new_integration
+                f"UpdateIntegration cannot make this change. Instead, {RESTORE_BY_HAND}",
+                _needs_new_integration,
             ),
         ),
         "Integration.ConnectionType": Prop(default="INTERNET", evidence="Integration reference"),

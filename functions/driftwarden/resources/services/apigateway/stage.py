@@ -105,7 +105,7 @@ STAGE = ParentType(
             request_path="/canarySettings",
             serialize=lambda canary: {**_CANARY_DEFAULTS, **to_request_value(_CANARY, canary)},
             unset=None,
-            warn=RevertWarning("a running canary ends", becomes_empty),
+            warn=RevertWarning("a running canary release is stopped", becomes_empty),
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -117,8 +117,11 @@ STAGE = ParentType(
             initial_value=UNKNOWN,
             write=_STAGE,
             unset=ABSENT,
-            warn="the stage serves another deployment, which undoes any later release or rollback",
-            refuse=RevertWarning("a stage requires a deployment", becomes_empty),
+            warn="the stage switches to the expected deployment of the API, which undoes any later release "
+            "or rollback",
+            refuse=RevertWarning(
+                "the revert would unset the deployment, but a stage requires a deployment", becomes_empty
+            ),
             evidence="Stage reference",
         ),
         "Description": Prop(empty="", write=_STAGE),

@@ -43,7 +43,7 @@ USAGE_PLAN = ResourceType(
             ("Quota.Offset",),
             on=("Quota.Period",),
             when=_exceeds_period,
-            reason="it must be within the period",
+            reason="the offset must be within the quota's period",
             value=0,
             evidence="Terraform's aws_api_gateway_usage_plan",
         ),

@@ -74,7 +74,13 @@ API = ParentType(
         ),
         "Description": Prop(empty="", write=_API),
         "DisableExecuteApiEndpoint": Prop(
-            write=_API, unset=False, warn=RevertWarning("the default endpoint is enabled", becomes(False))
+            write=_API,
+            unset=False,
+            warn=RevertWarning(
+                "the default execute-api endpoint is enabled, so clients can call the API without a custom "
+                "domain",
+                becomes(False),
+            ),
         ),
         "IpAddressType": Prop(write=_API),
         "Name": Prop(
@@ -121,7 +127,7 @@ def _reset_routes(update: ResourceUpdate) -> None:
 
 def _check_not_auto_deployed(update: CheckedUpdate) -> None:
     if "DeploymentId" in update.drifted and update.get_desired("AutoDeploy") is True:
-        raise UpdateFailed("the stage deploys automatically, so its deployment cannot be chosen")
+        raise UpdateFailed("the stage has AutoDeploy enabled, so its DeploymentId cannot be set")
 
 
 _STAGE_ID_PARAMS: Final = {"ApiId": API_ID, "StageName": "{id}"}
@@ -170,8 +176,11 @@ STAGE = ResourceType(
             read=_read_deployment_id,
             write=_STAGE,
             serialize=as_is,
-            warn="the stage serves another deployment, which undoes any later release or rollback",
-            refuse=RevertWarning("a stage requires a deployment", becomes_empty),
+            warn="the stage switches to the expected deployment of the API, which undoes any later release "
+            "or rollback",
+            refuse=RevertWarning(
+                "the revert would unset the deployment, but a stage requires a deployment", becomes_empty
+            ),
             rewritten_reason="auto-deploy creates a new deployment on every change",
             evidence="CreateStage reference: autoDeploy",
             controlled_by=accept_if(lambda value: value.is_enabled("AutoDeploy")),

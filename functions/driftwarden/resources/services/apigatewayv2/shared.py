@@ -49,8 +49,9 @@ def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterat
 def require_deployment(*excluded: str) -> FollowUp:
     """Declare that all but the `excluded` properties need a deployment (CreateStage reference)."""
     return FollowUp(
-        "a stage without AutoDeploy serves its last deployment, so unless its DeploymentId is reverted too, "
-        "deploy the API and accept the new id",
+        "a stage without AutoDeploy serves its last deployment, so callers do not see the revert yet. "
+        "Unless the stage's DeploymentId is reverted too, deploy the API and then accept the new "
+        "DeploymentId",
         _list_deploy_commands,
         not_needed_for=excluded,
     )

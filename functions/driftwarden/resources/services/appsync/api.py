@@ -121,7 +121,7 @@ _API_CHILDREN = (
                 {"apiId": "{name}", "typeName": "{child.typeName}", "fieldName": "{child.fieldName}"},
             ),
             resources=("*",),
-            warning="the field is no longer resolved",
+            warning="the GraphQL field is no longer resolved from the data source",
         ),
     ),
 )
@@ -161,7 +161,7 @@ GRAPHQL_API = ParentType(
         "ApiType": Prop(),
         "AuthenticationType": Prop(
             write=_API,
-            warn="the default authentication type changes, so its current callers may be refused",
+            warn="the default authentication type changes, so the API's current callers may be refused",
         ),
         "EnhancedMetricsConfig": Prop(capitalize_keys(), write=_API),
         "EnvironmentVariables": Prop(
@@ -249,7 +249,7 @@ GRAPHQL_SCHEMA = ResourceType(
             warn="any types and fields that the expected schema lacks are deleted, and their resolvers stop",
             evidence=CDKD_READER,
         ),
-        "DefinitionS3Location": Prop(unreadable_reason="it is only used during a deploy"),
+        "DefinitionS3Location": Prop(unreadable_reason="it is only used during a stack update"),
     },
     expansions=(expand_s3_object("Definition"),),
 )

@@ -176,14 +176,18 @@ _GROUP_DEPENDENCIES: Final = (
     ),
 )
 _LAUNCH_WARNING: Final = (
-    "new instances are launched with other settings, which may undo a later release or fix"
+    "new instances are launched with the expected settings instead of the current ones, which may undo a "
+    "later release or fix"
 )
 
 
 def _check_not_scaled(update: CheckedUpdate) -> None:
     """Fail if the revert changes the desired capacity of a group with scaling policies or schedules."""
     if update.differs("DesiredCapacity") and _is_scaled(update):
-        raise UpdateFailed("scaling sets its DesiredCapacity, which a revert would undo")
+        raise UpdateFailed(
+            "a scaling policy or scheduled action sets the group's DesiredCapacity, and a revert would undo "
+            "that scaling"
+        )
 
 
 def _is_scaled(update: CheckedUpdate) -> bool:
@@ -250,7 +254,7 @@ _GROUP = Write(
     "UpdateAutoScalingGroup", _ID_PARAMS, check=_check_not_scaled, finalize_request=_drop_conflicting_fields
 )
 _DETACH_WARNING = RevertWarning(
-    "instances are detached from a removed target group or load balancer",
+    "instances are detached from each target group or load balancer that the revert removes",
     removes_elements,
     safeguard=CARRIES_TRAFFIC,
 )
@@ -417,7 +421,11 @@ AUTO_SCALING_GROUP = ParentType(
         ),
         "DesiredCapacity": Prop(
             write=_GROUP,
-            warn=RevertWarning("instances are terminated", decreases, restates=("B-ZERO",)),
+            warn=RevertWarning(
+                "instances are terminated to reach the lower desired capacity",
+                decreases,
+                restates=("B-ZERO",),
+            ),
             autoscaled_by=find_capacity_ranges,
             evidence=SCHEMA_DESCRIPTION,
         ),

@@ -68,7 +68,7 @@ DISTRIBUTION_DEPENDENCIES: Final = (
         when=lambda properties: (
             _keep_allowed_methods(properties) != get_path(properties, _BEHAVIOR + "CachedMethods")
         ),
-        reason="each must be in AllowedMethods",
+        reason="each cached method must be in AllowedMethods",
         value=_keep_allowed_methods,
         evidence=UNDOCUMENTED,
     ),

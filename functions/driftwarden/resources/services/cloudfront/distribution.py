@@ -112,7 +112,7 @@ _TAGS = TagWrite(
 
 
 def _build_functions_prop(arn_field: str) -> Prop:
-    text = "a removed edge function no longer checks or changes requests"
+    text = "an edge function that the revert removes no longer checks or changes requests"
     return replace(TERRAFORM_SET, warn=RevertWarning(text, removes_keyed_elements(arn_field)))
 
 
@@ -155,7 +155,10 @@ DISTRIBUTION = ResourceType(
             write=_DISTRIBUTION,
         ),
         "DistributionConfig.Aliases": Prop(
-            warn=RevertWarning("removed aliases are no longer served", removes_elements)
+            warn=RevertWarning(
+                "the alternate domain names (aliases) that the revert removes are no longer served",
+                removes_elements,
+            )
         ),
         "DistributionConfig.Aliases.*": Prop(kind=ComparisonKind.DNS_NAME, evidence=DOMAIN_NAMES),
         "DistributionConfig.CacheBehaviors": Prop(
@@ -170,7 +173,8 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.CacheBehaviors.*.TrustedSigners": _SIGNERS,
         "DistributionConfig.Comment": Prop(initial_value="", evidence=TEMPLATE_REFERENCE),
         "DistributionConfig.ContinuousDeploymentPolicyId": Prop(
-            refuse="a continuous deployment policy links it to another distribution"
+            refuse="a continuous deployment policy links this distribution to another distribution, so "
+            "Driftwarden does not change it"
         ),
         "DistributionConfig.CustomErrorResponses": Prop(kind=KeyedList(("ErrorCode",)), evidence=TERRAFORM),
         "DistributionConfig.CustomOrigin": _LEGACY_ORIGIN,
@@ -200,7 +204,9 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.DefaultCacheBehavior.TrustedSigners": _SIGNERS,
         "DistributionConfig.DefaultRootObject": Prop(initial_value="", evidence=RECORDED),
         "DistributionConfig.Enabled": Prop(
-            warn=RevertWarning("viewers are no longer served", becomes(False))
+            warn=RevertWarning(
+                "the distribution is disabled, so viewers are no longer served", becomes(False)
+            )
         ),
         "DistributionConfig.HttpVersion": Prop(
             initial_value="http1.1",
@@ -226,7 +232,7 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.Origins.*.OriginCustomHeaders": replace(
             TERRAFORM_SET,
             warn=RevertWarning(
-                "the origin no longer gets a header, which it may use to check requests",
+                "the origin no longer gets a custom header, which the origin may use to check requests",
                 removes_keyed_elements("HeaderName"),
             ),
         ),
@@ -243,7 +249,7 @@ DISTRIBUTION = ResourceType(
             never_defaulted=True,
             # `web_acl_id` of Terraform's aws_cloudfront_distribution. The second is for WAF Classic.
             dependent_actions=("wafv2:GetWebACL", "waf:GetWebACL"),
-            effect="the expected web ACL filters requests",
+            effect="requests are filtered by the expected web ACL",
             refuse=RevertWarning(
                 "the distribution would lose its web ACL, which Firewall Manager may manage", becomes_empty
             ),

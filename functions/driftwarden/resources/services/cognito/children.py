@@ -57,7 +57,7 @@ USER_POOL_CHILDREN = (
         removal=Removal(
             Write("DeleteUserPoolClient", {**POOL_ID, "ClientId": "{child.ClientId}"}),
             resources=_POOL_ARNS,
-            warning="sign-in through the client fails, and its id cannot be restored",
+            warning="sign-in through the app client fails, and the client id cannot be restored",
         ),
     ),
     ChildCollection(
@@ -92,6 +92,6 @@ USER_POOL_CHILDREN = (
         created_by="CreateGroup",
         level=SeverityLevel.MEDIUM,
         effect="An added group can give its members other claims or a role",
-        removal="a group holds membership data",
+        removal="deleting a group would also delete its memberships",
     ),
 )

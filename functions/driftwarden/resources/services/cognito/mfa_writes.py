@@ -24,7 +24,9 @@ def check_factors(update: CheckedUpdate) -> None:
         raise UpdateFailed("second factors cannot be set while multi-factor authentication is off")
     first = update.get_desired("Policies.SignInPolicy.AllowedFirstAuthFactors")
     if mode == "ON" and first is not ABSENT and {"EMAIL_OTP", "SMS_OTP"} & set(first):
-        raise UpdateFailed("one-time passwords cannot be a first factor where a second one is required")
+        raise UpdateFailed(
+            "one-time passwords cannot be a first factor while multi-factor authentication is required"
+        )
 
 
 def removes_only_factors(update: CheckedUpdate) -> bool:

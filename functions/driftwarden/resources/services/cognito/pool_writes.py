@@ -65,7 +65,10 @@ def _check_sender_key(update: CheckedUpdate) -> None:
     key = "LambdaConfig.KMSKeyID"
     senders = ("LambdaConfig.CustomEmailSender", "LambdaConfig.CustomSMSSender")
     if update.differs(key) and update.is_unset(key) and not all(map(update.is_unset, senders)):
-        raise UpdateFailed(f"a custom sender needs {key}; remove the sender too, or keep the key")
+        raise UpdateFailed(
+            f"a custom sender needs {key}, which the revert would remove. Remove the sender too, or keep "
+            "the key"
+        )
 
 
 def _deduplicate_validity_days(update: ResourceUpdate, request: dict[str, Any]) -> None:

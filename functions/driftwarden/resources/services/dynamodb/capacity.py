@@ -235,7 +235,7 @@ TABLE_DEPENDENCIES: Final = (
         ("BillingMode",),
         on=(_CAPACITY_UNITS,),
         when=lambda table: "BillingMode" in table and bool(_get_capacity_units(table)),
-        reason="only that mode has capacity units",
+        reason="only the PROVISIONED billing mode has capacity units",
         value=_PROVISIONED,
         evidence="UpdateTable reference",
     ),

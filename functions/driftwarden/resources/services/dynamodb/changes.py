@@ -103,8 +103,8 @@ def _finalize_ttl_request(update: ResourceUpdate, request: dict[str, Any]) -> di
 
 
 STREAM_WARNING: Final = by_direction(
-    added="a stream with a new ARN starts, and consumers of the earlier one do not read it",
-    changed="the stream is closed; consumers must switch to the new stream ARN",
+    added="a stream with a new ARN starts, and consumers of the earlier stream do not read the new stream",
+    changed="the stream is closed and replaced, so consumers must switch to the new stream ARN",
     removed="the stream is closed, so its consumers get no further changes",
     is_set=lambda stream: mapping_or_empty(stream).get("StreamViewType"),
 )
@@ -199,7 +199,7 @@ def update_contributor_insights(
 
 TTL_ATTRIBUTE: Final = Prop(
     refuse=RevertWarning(
-        "changing the attribute requires disabling TTL for an hour and may delete the wrong items",
+        "changing the TTL attribute requires disabling TTL for an hour and may delete the wrong items",
         changes_ttl_attribute,
     )
 )
@@ -208,4 +208,6 @@ DELETION_PROTECTION: Final = Prop(
     unset=False,
     warn=RevertWarning("deletion protection is disabled", becomes(False), restates=("D-DEL",)),
 )
-TTL_WARNING: Final = RevertWarning("expired items are deleted", enables_ttl, restates=("D-TTL",))
+TTL_WARNING: Final = RevertWarning(
+    "TTL is enabled, so expired items are deleted", enables_ttl, restates=("D-TTL",)
+)

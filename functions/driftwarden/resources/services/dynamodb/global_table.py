@@ -108,7 +108,10 @@ GLOBAL_TABLE = ParentType(
         "BillingMode": Prop(
             write=changes.SETTINGS,
             effect=changes.BILLING_MODE_EFFECT,
-            refuse=RevertWarning("every replica would need capacity settings", becomes("PROVISIONED")),
+            refuse=RevertWarning(
+                "a switch to provisioned billing would need capacity settings for every replica",
+                becomes("PROVISIONED"),
+            ),
         ),
         "DeletionProtectionEnabled": changes.DELETION_PROTECTION,
         "GlobalSecondaryIndexes": Prop(
@@ -123,7 +126,8 @@ GLOBAL_TABLE = ParentType(
             kind=KeyedList(("Region",)),
             write=_REPLICAS,
             refuse=RevertWarning(
-                "an extra replica would be deleted with its data, and a missing one must be added by hand",
+                "the revert would add or delete a replica, and a deleted replica loses its data. Add or "
+                "delete the replica manually",
                 replicas.changes_regions,
             ),
             evidence=TERRAFORM,

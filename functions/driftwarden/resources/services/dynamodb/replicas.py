@@ -37,7 +37,7 @@ def check_replicas(update: CheckedUpdate) -> None:
     """Fail unless every replica can be reverted."""
     desired, live = (index_by("Region", side) for side in update.get_values("Replicas"))
     if desired.keys() != live.keys():
-        raise UpdateNotSupported("replicas must be created or deleted by hand")
+        raise UpdateNotSupported("Driftwarden does not create or delete replicas, so do that manually")
 
     differing = {name for region in desired for name in _find_changed_keys(desired[region], live[region])}
     immutable = sorted(differing - _REPLICA_SETTINGS)

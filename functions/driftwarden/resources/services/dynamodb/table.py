@@ -139,7 +139,7 @@ def _build_autoscaled_prop(level: str, kind: str) -> Prop:
     return Prop(autoscaled_by=scaled_by(f"dynamodb:{level}:{kind}CapacityUnits", _is_table))
 
 
-_WARM_UNITS = Prop(refuse=RevertWarning("warm throughput can only rise", decreases))
+_WARM_UNITS = Prop(refuse=RevertWarning("DynamoDB cannot lower warm throughput", decreases))
 
 _build_setting_call = partial(
     Call, params={"TableName": "{id}"}, not_configured_codes=settings.NOT_CONFIGURED
@@ -262,7 +262,7 @@ TABLE = ParentType(
             kind=KeyedList(("IndexName",)),
             write=_INDEX,
             warn=RevertWarning(
-                "a removed index is deleted; queries on it fail",
+                "each index that the revert removes is deleted, so queries on that index fail",
                 removes_keyed_elements("IndexName"),
                 loses_data=True,
             ),
@@ -348,7 +348,8 @@ TABLE = ParentType(
             serialize=changes.serialize_encryption,
             unset={},
             warn=by_direction(
-                changed="the table gets another key, and readers and writers without access to it fail",
+                changed="the table gets another KMS key, and reads and writes by principals without access "
+                "to that key fail",
                 removed="the table gets an AWS owned key, so no key policy limits access",
                 is_set=lambda encryption: mapping_or_empty(encryption).get("SSEEnabled"),
                 restates=("E-REST-OFF",),
@@ -362,8 +363,12 @@ TABLE = ParentType(
             warn=changes.STREAM_WARNING,
             evidence=RECORDED,
         ),
-        "StreamSpecification.ResourcePolicy": Prop(refuse="a stream's policy must be restored by hand"),
-        "StreamSpecification.Tags": Prop(refuse="a stream's tags must be restored by hand"),
+        "StreamSpecification.ResourcePolicy": Prop(
+            refuse="Driftwarden does not write a stream's policy, so restore the policy manually"
+        ),
+        "StreamSpecification.Tags": Prop(
+            refuse="Driftwarden does not write a stream's tags, so restore the tags manually"
+        ),
         "TableClass": Prop(
             response_path="TableClassSummary.TableClass",
             write=changes.SETTINGS,

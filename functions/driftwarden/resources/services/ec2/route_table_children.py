@@ -69,7 +69,7 @@ def _build_delete_route_request(read: ResourceRead) -> dict[str, str]:
 
 def _get_removal_refusal(route: Child) -> str:
     if route.get("Origin") == "CreateRouteTable":
-        return "the local route cannot be deleted; restore it with `aws ec2 replace-route --local-target`"
+        return "the local route cannot be deleted. Restore it with `aws ec2 replace-route --local-target`"
     return ""
 
 

@@ -60,8 +60,9 @@ _TRAFFIC: Final = ("IpProtocol", "FromPort", "ToPort")
 _OWNER: Final = "SourceSecurityGroupOwnerId"
 _DESCRIBE_RULES: Final = Call("DescribeSecurityGroupRules", detects_deletion=False)
 _NEW_ID_WARNING: Final = (
-    "the restored rule has a new id, and the stack keeps the old one, so a deploy that changes the rule may "
-    "fail, and one that removes or replaces it may leave the restored rule in the group"
+    "the restored security group rule has a new id, but the stack keeps the old id. A stack update that "
+    "changes the rule may therefore fail, and a stack update that removes or replaces the rule may leave "
+    "the restored rule in the group"
 )
 _RESPONSE_PATHS: Final = {
     "CidrIp": "CidrIpv4",
@@ -224,14 +225,17 @@ def _build_description_request(direction: str, update: ResourceUpdate, _: dict[s
 def _check_modification(direction: str, update: CheckedUpdate) -> None:
     """Refuse the requests that EC2 rejects: another kind of peer, and a duplicate of another rule."""
     if _list_peers(update.desired) != _list_peers(update.live):
-        raise UpdateFailed(f"EC2 cannot change the kind of a rule's source or destination; {RESTORE_BY_HAND}")
+        raise UpdateFailed(
+            "EC2 cannot change the kind of a rule's source or destination, such as from a CIDR range to a "
+            f"security group. Instead, {RESTORE_BY_HAND}"
+        )
     others = _fetch_rules(direction, update.call_read, "group-id", update.live["GroupId"])
     others.pop(_get_rule_id(update.record), None)
     for rule_id, rule in others.items():
         if format_rule_key(rule) == format_rule_key(update.desired):
             raise UpdateFailed(
-                f"the group's rule {rule_id} already has the declared values; delete or change that rule, "
-                "and then revert again"
+                f"the group's rule {rule_id} already has the declared values, and EC2 rejects duplicate "
+                "rules. Delete or change that rule, and then revert again"
             )
 
 
@@ -273,7 +277,9 @@ def _check_groups_exist(update: CheckedUpdate) -> None:
         request = {"GroupIds": [group]}
         response = update.call_read("DescribeSecurityGroups", request, not_configured_codes=NOT_FOUND_CODES)
         if response is ABSENT:
-            raise UpdateFailed(f"the group {group} was deleted; recreate that first, or change the template")
+            raise UpdateFailed(
+                f"the security group {group} was deleted. Recreate the group first, or change the template"
+            )
 
 
 def _build_authorization(direction: str, update: ResourceUpdate, _: dict[str, Any]) -> dict[str, Any]:

@@ -176,7 +176,9 @@ VPC = ParentType(
             write=(_ENABLE_DNS, _DISABLE_DNS),
             request_path="EnableDnsSupport.Value",
             unset=True,
-            warn=RevertWarning("instances can no longer resolve names", becomes(False)),
+            warn=RevertWarning(
+                "instances can no longer resolve names through the Amazon DNS server", becomes(False)
+            ),
             initial_value=True,
             evidence=RECORDED,
         ),

@@ -77,7 +77,7 @@ VPC_CHILDREN = (
         created_by="CreateSubnet",
         level=SeverityLevel.MEDIUM,
         effect="An added subnet uses the VPC's address space",
-        removal="a subnet can run workloads",
+        removal="workloads may be running in the subnet",
     ),
     _build_vpc_collection(
         "InternetGateways",
@@ -120,7 +120,7 @@ VPC_CHILDREN = (
         declared_by=(DeclaredBy("AWS::EC2::NatGateway"),),
         created_by="CreateNatGateway",
         effect="An added NAT gateway can send traffic out of the VPC",
-        removal="a NAT gateway holds the connections of running workloads",
+        removal="deleting a NAT gateway would drop the connections of running workloads",
     ),
     _build_vpc_collection(
         "VpnGateways",

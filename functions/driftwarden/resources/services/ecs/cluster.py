@@ -79,7 +79,7 @@ _CLUSTER_CHILDREN = (
         ),
         created_by="CreateService",
         effect="An added service runs tasks in the cluster",
-        removal="a service runs workloads",
+        removal="deleting a service would stop its workload",
     ),
 )
 
@@ -111,7 +111,9 @@ CLUSTER = ParentType(
         "CapacityProviders": Prop(
             empty=[],
             write=_CLUSTER_CAPACITY_PROVIDERS,
-            warn=RevertWarning("a removed capacity provider can no longer run tasks", removes_elements),
+            warn=RevertWarning(
+                "a capacity provider that the revert removes can no longer run tasks", removes_elements
+            ),
             owned_by=_build_association_finder("CapacityProviders"),
         ),
         "ClusterName": Prop(),

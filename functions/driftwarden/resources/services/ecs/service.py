@@ -107,9 +107,14 @@ def _check_service(update: CheckedUpdate) -> None:
     controller = update.get("main.deploymentController.type", "ECS")
     externally_managed = sorted(_DEPLOYMENT_PROPERTIES & update.drifted)
     if controller != "ECS" and externally_managed:
-        raise UpdateFailed(f"{', '.join(externally_managed)} is set by its {controller} deployments")
+        raise UpdateFailed(
+            f"the service uses the {controller} deployment controller, so only that controller can change "
+            f"{', '.join(externally_managed)}"
+        )
     if "DesiredCount" in update.drifted and _is_scaled(update):
-        raise UpdateFailed("Application Auto Scaling sets its DesiredCount, which a revert would undo")
+        raise UpdateFailed(
+            "Application Auto Scaling sets the service's DesiredCount, and a revert would undo that scaling"
+        )
 
 
 def _is_scaled(update: CheckedUpdate) -> bool:
@@ -137,7 +142,7 @@ _SERVICE = Write(
     finalize_request=dependencies.finalize_service_request,
 )
 _ROLLING_EVIDENCE: Final = "DeploymentConfiguration reference, and services that predate this setting"
-_REDEPLOY_WARNING: Final = "a new deployment starts"
+_REDEPLOY_WARNING: Final = "ECS starts a new deployment of the service"
 _SERVICE_TAGS = requests.build_tag_write("{serviceArn}")
 
 
@@ -315,7 +320,9 @@ SERVICE = ResourceType(
         ),
         "DesiredCount": Prop(
             write=_SERVICE,
-            warn=RevertWarning("tasks are stopped", decreases, restates=("B-ZERO",)),
+            warn=RevertWarning(
+                "tasks are stopped to reach the lower desired count", decreases, restates=("B-ZERO",)
+            ),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service_target),
             controlled_by=accept_if(_is_daemon_count),
             survives_deploy=_is_daemon_count,

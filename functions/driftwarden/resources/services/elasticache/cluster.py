@@ -170,7 +170,9 @@ CACHE_CLUSTER = ResourceType(
             controlled_by=accept_if(is_automatic_upgrade),
             evidence=SCHEMA_DESCRIPTION,
         ),
-        "IpDiscovery": Prop(write=_MODIFY, warn="clients discover the nodes by another IP version"),
+        "IpDiscovery": Prop(
+            write=_MODIFY, warn="the IP version (IPv4 or IPv6) by which clients discover the nodes changes"
+        ),
         "LogDeliveryConfigurations": Prop(
             drop_empty_result(map_items(_LOG_DELIVERY)),
             kind=KeyedList(("LogType",)),
@@ -250,7 +252,11 @@ SUBNET_GROUP = ResourceType(
 
 
 ENGINE: Final = Prop(
-    refuse=RevertWarning("a return from Valkey to Redis OSS also needs a downgrade", changes_from("valkey")),
+    refuse=RevertWarning(
+        "a return from Valkey to Redis OSS also needs a downgrade of the engine version, which Driftwarden "
+        "does not make",
+        changes_from("valkey"),
+    ),
     evidence="Version Management for ElastiCache: Redis OSS ends at 7.1, and Valkey starts at 7.2",
 )
 

@@ -63,7 +63,7 @@ def _get_certificates(record: ResourceState) -> list[str]:
 
 def _get_removal_refusal(listener: Child) -> str:
     if listener["Rules"]:
-        return "its rules would be deleted with it"
+        return "deleting the listener would also delete its listener rules"
     return ""
 
 
@@ -117,7 +117,7 @@ LISTENER_CHILDREN = (
         removal=Removal(
             Write("DeleteRule", {"RuleArn": "{child.RuleArn}"}),
             resources=("{child.RuleArn}",),
-            warning="matching requests are handled by later rules",
+            warning="matching requests are handled by later listener rules",
         ),
     ),
     ChildCollection(

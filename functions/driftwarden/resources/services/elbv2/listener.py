@@ -90,7 +90,9 @@ LISTENER = ParentType(
             empty=[],
             write=MODIFY_LISTENER,
             warn="requests are handled differently, which may undo an intentional traffic shift or block",
-            refuse=RevertWarning("a listener requires DefaultActions", becomes_empty),
+            refuse=RevertWarning(
+                "the revert would unset the value, but a listener requires DefaultActions", becomes_empty
+            ),
         ),
         "DefaultActions.*": Prop(
             controlled_by=resolve_forward_action, survives_deploy=serves_same_targets, evidence=BUG_REPORT
@@ -119,14 +121,21 @@ LISTENER = ParentType(
         ),
         "Port": Prop(
             write=MODIFY_LISTENER,
-            refuse=RevertWarning("a listener requires Port", becomes_empty),
+            refuse=RevertWarning(
+                "the revert would unset the value, but a listener requires Port", becomes_empty
+            ),
             unique_within="LoadBalancerArn",
             evidence="ModifyListener reference: DuplicateListener",
         ),
         "Protocol": Prop(
             write=MODIFY_LISTENER,
-            warn=RevertWarning("the certificate and the security policy are dropped", becomes("HTTP", "TCP")),
-            refuse=RevertWarning("a listener requires Protocol", becomes_empty),
+            warn=RevertWarning(
+                "the listener stops using TLS, so its certificate and security policy are dropped",
+                becomes("HTTP", "TCP"),
+            ),
+            refuse=RevertWarning(
+                "the revert would unset the value, but a listener requires Protocol", becomes_empty
+            ),
         ),
         "SslPolicy": Prop(
             write=MODIFY_LISTENER,

@@ -54,7 +54,10 @@ def _build_actions(update: ResourceUpdate) -> Any:
             result.append(action)
             continue
         if not has_secret:
-            raise UpdateFailed("AWS no longer holds the client secret of its OIDC action; set it by hand")
+            raise UpdateFailed(
+                "AWS no longer holds the client secret of the OIDC action, so restore the action and its "
+                "secret manually"
+            )
         oidc_config = {name: value for name, value in oidc.items() if name != "ClientSecret"}
         oidc_config["UseExistingClientSecret"] = True
         result.append(action | {"AuthenticateOidcConfig": oidc_config})

@@ -192,7 +192,7 @@ LOAD_BALANCER = ParentType(
             empty=[],
             write=_GROUPS,
             effect="the set of clients that can connect changes",
-            refuse=RevertWarning("it would be left without any security group", becomes_empty),
+            refuse=RevertWarning("the resource would be left without any security group", becomes_empty),
         ),
         "SubnetMappings": Prop(
             _convert_subnet_mappings,
@@ -210,7 +210,7 @@ LOAD_BALANCER = ParentType(
             warn=RevertWarning(
                 "connections through the removed subnets are dropped", removes_elements, restates=("B-AZ",)
             ),
-            refuse=RevertWarning("it would be left without any subnet", becomes_empty),
+            refuse=RevertWarning("the resource would be left without any subnet", becomes_empty),
         ),
         "Tags": Prop(tag_list, response_path="tags", write=common.TAGS),
         "Type": Prop(),

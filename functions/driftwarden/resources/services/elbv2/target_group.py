@@ -232,7 +232,7 @@ TARGET_GROUP = ResourceType(
             read=_read_targets,
             write=_TARGETS,
             warn=RevertWarning(
-                "a removed target is taken out of service",
+                "each target that the revert deregisters is taken out of service",
                 removes_elements,
                 safeguard=CARRIES_TRAFFIC,
             ),
@@ -252,7 +252,7 @@ TARGET_GROUP = ResourceType(
             ("HealthCheckPath", "Matcher"),
             on=("HealthCheckProtocol",),
             when=lambda group: group.get("HealthCheckProtocol") == "TCP",
-            reason="a TCP health check has none",
+            reason="a TCP health check has no path or matcher",
             evidence="ModifyTargetGroup reference",
         ),
         Dependency(
@@ -261,7 +261,7 @@ TARGET_GROUP = ResourceType(
             when=lambda group: (
                 get_number(group, "HealthCheckTimeoutSeconds", 0) > _get_longest_timeout(group)
             ),
-            reason="it must fit in the interval",
+            reason="the timeout must fit in the health check interval",
             value=_get_longest_timeout,
             evidence=ERROR_MESSAGE,
         ),

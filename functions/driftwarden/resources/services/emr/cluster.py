@@ -135,7 +135,9 @@ def _resize(update: ResourceUpdate) -> None:
     cluster = update.fill({"ClusterId": "{id}"})
     managed = update.call_read("GetManagedScalingPolicy", cluster).get("ManagedScalingPolicy")
     if managed or any(group.get("AutoScalingPolicy") for group in update.get("groups", [])):
-        raise UpdateFailed("a scaling policy controls the node count; a revert would override it")
+        raise UpdateFailed(
+            "a scaling policy controls the node count, and a revert would override that policy"
+        )
     if groups:
         update.call("ModifyInstanceGroups", {**cluster, "InstanceGroups": groups})
 
@@ -231,7 +233,7 @@ CLUSTER = ResourceType(
             read=read_instances,
             write=_SIZES,
             refuse=RevertWarning(
-                "the instances of a running cluster can change only in number",
+                "only the number of instances can change in a running cluster",
                 differs_outside(
                     *_CAPACITIES,
                     "HadoopVersion",
@@ -252,7 +254,7 @@ CLUSTER = ResourceType(
             ),
         ),
         "Instances.HadoopVersion": Prop(
-            unreadable_reason="determined by the EMR release", evidence=NOT_IN_RESPONSE
+            unreadable_reason="the EMR release determines it", evidence=NOT_IN_RESPONSE
         ),
         "Instances.KeepJobFlowAliveWhenNoSteps": Prop(
             if_declared=True,

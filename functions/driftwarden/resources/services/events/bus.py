@@ -104,7 +104,7 @@ _EVENT_BUS_CHILDREN = (
         removal=Removal(
             Write("RemovePermission", {"EventBusName": "{id}", "StatementId": "{child.Sid}"}),
             resources=("*",),
-            warning="the statement no longer applies",
+            warning="the statement's grant or denial no longer applies",
             allows_bulk_revert=True,
         ),
     ),
@@ -163,7 +163,9 @@ EVENT_BUS = ParentType(
             dependent_actions=KEY_USE,
             write=_BUS,
             unset=ABSENT,
-            warn=RevertWarning("senders and archives without access to that key fail", sets_another_value),
+            warn=RevertWarning(
+                "senders and archives without access to the expected KMS key fail", sets_another_value
+            ),
         ),
         "LogConfig": Prop(
             non_empty(pick("IncludeDetail", "Level")),

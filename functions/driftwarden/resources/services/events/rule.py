@@ -89,7 +89,7 @@ def _check_not_service_managed(update: CheckedUpdate) -> None:
     """Fail for rules managed by an AWS service, which only a forced request can change."""
     owner = update.get("main.ManagedBy")
     if owner is not ABSENT:
-        raise UpdateFailed(f"the rule is managed by {owner}")
+        raise UpdateFailed(f"the EventBridge rule is managed by {owner}")
 
 
 def _lacks_trigger(update: CheckedUpdate) -> bool:
@@ -100,7 +100,9 @@ def _validate_rule(update: CheckedUpdate) -> None:
     """Require an event pattern or a schedule, because PutRule replaces the whole rule."""
     _check_not_service_managed(update)
     if _lacks_trigger(update):
-        raise UpdateFailed("a rule needs an event pattern or a schedule")
+        raise UpdateFailed(
+            "an EventBridge rule needs an event pattern or a schedule, and the revert would leave neither"
+        )
 
 
 def _needs_only_toggle(update: CheckedUpdate) -> bool:
@@ -207,7 +209,7 @@ RULE = ResourceType(
             write=(_RULE, *_TOGGLES),
             unset=ABSENT,
             warn=RevertWarning(
-                "a rule that was paused fires again",
+                "the EventBridge rule is enabled, so it invokes its targets again",
                 lambda desired, _: desired != "DISABLED",
                 restates=("B-SCHED",),
             ),
@@ -221,7 +223,7 @@ RULE = ResourceType(
             write=_TARGETS,
             serialize=map_items(_target),
             warn=RevertWarning(
-                "a removed target stops receiving events",
+                "each target that the revert removes stops receiving events",
                 removes_keyed_elements("Id"),
                 safeguard=CARRIES_TRAFFIC,
             ),

@@ -211,7 +211,7 @@ TABLE = ResourceType(
         "TableInput.Parameters.averageRecordSize": _CRAWLER_STATISTIC,
         "TableInput.Parameters.metadata_location": Prop(
             rewritten_reason="updated by every Iceberg commit",
-            refuse="the table would lose every commit since the deploy",
+            refuse="the table would lose every Iceberg commit since the stack was deployed",
             evidence="Apache Iceberg's BaseMetastoreTableOperations",
             controlled_by=accept_if(_is_iceberg_commit),
         ),

@@ -47,7 +47,8 @@ def _build_credentials(name: str, listing: Call, identity: str, created_by: str)
         is_costly=True,
         created_by=created_by,
         effect="An added credential gives long-term access as this user",
-        removal="no template can declare it, so it may be in use",
+        removal="templates cannot declare this kind of credential, so it may have been added on purpose and "
+        "be in use",
     )
 
 
@@ -71,7 +72,7 @@ USER_CHILDREN = (
         removal=Removal(
             Write("UpdateAccessKey", {**_USER, "AccessKeyId": "{child.AccessKeyId}", "Status": "Inactive"}),
             resources=_ARNS,
-            warning="the key is deactivated, not deleted; requests signed with it fail",
+            warning="the key is deactivated, not deleted, and requests signed with it fail",
             allows_bulk_revert=True,
         ),
     ),

@@ -101,7 +101,8 @@ ACCESS_KEY = ResourceType(
             response_path="key.Status",
             write=_ACCESS_KEY,
             refuse=RevertWarning(
-                "a deactivated key may have leaked; review and reactivate it manually",
+                "a deactivated key may have leaked. Find out why it was deactivated, and reactivate it "
+                "manually if that is safe",
                 becomes("Active"),
             ),
         ),

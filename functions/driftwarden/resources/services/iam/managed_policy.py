@@ -36,7 +36,11 @@ def _set_document(update: ResourceUpdate) -> None:
         inactive = [version for version in versions if not version["IsDefaultVersion"]]
         oldest = min(inactive, key=lambda version: int(version["VersionId"][1:]))
         update.warnings.append(
-            UpdateWarning(f"version {oldest['VersionId']} is deleted to make room", ("PolicyDocument",))
+            UpdateWarning(
+                f"policy version {oldest['VersionId']} is deleted to make room, because the policy has the "
+                "maximum number of versions",
+                ("PolicyDocument",),
+            )
         )
         update.call("DeletePolicyVersion", {"PolicyArn": update.id, "VersionId": oldest["VersionId"]})
 
@@ -54,8 +58,9 @@ def _check_declared(principal_type: str, update: CheckedUpdate) -> None:
     declared = update.get(f"props.{principal_type}s")
     if _collect_names(desired) - _collect_names(live) - _collect_names(declared):
         raise UpdateNotSupported(
-            f"the template is not known to name this {principal_type.lower()}, which may have had the policy "
-            "only as its permissions boundary"
+            f"the template is not known to name this {principal_type.lower()}, which may have had the "
+            "policy only as its permissions boundary. Attaching the policy could grant permissions that "
+            f"the {principal_type.lower()} never had"
         )
 
 
@@ -75,7 +80,8 @@ def _build_attach_write(principal_type: str) -> ListWrite:
 
 
 _ATTACHED_ELSEWHERE: Final = RevertWarning(
-    "it is attached to principals that the template does not name, which would lose permissions",
+    "the policy is attached to principals that the template does not name, and a revert would take its "
+    "permissions away from them",
     removes_elements,
 )
 

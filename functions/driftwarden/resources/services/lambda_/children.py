@@ -172,7 +172,7 @@ FUNCTION_CHILDREN = (
         removal=Removal(
             Write("DeleteFunctionUrlConfig", _build_qualified_request),
             resources=_ARNS,
-            warning="the URL stops working, and a new one gets a different address",
+            warning="the URL stops working, and a recreated function URL gets a different address",
         ),
     ),
     ChildCollection(

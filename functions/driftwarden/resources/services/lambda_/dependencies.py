@@ -49,7 +49,7 @@ ALIAS_DEPENDENCIES: Final = (
         (_WEIGHTS,),
         on=("FunctionVersion",),
         when=_routes_to_own_version,
-        reason="it cannot name the alias's own version",
+        reason="an alias cannot route additional traffic to its own version",
         value=[],
         evidence=ERROR_MESSAGE,
     ),

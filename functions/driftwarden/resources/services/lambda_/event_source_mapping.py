@@ -183,7 +183,9 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             warn=RevertWarning(
-                "the backlog at the event source is processed", becomes(True), restates=("B-SCHED",)
+                "the mapping is enabled, so the backlog at the event source is processed",
+                becomes(True),
+                restates=("B-SCHED",),
             ),
             initial_value=True,
             evidence=RECORDED,
@@ -195,7 +197,8 @@ EVENT_SOURCE_MAPPING = ResourceType(
             unset={},
             warn=by_direction(
                 changed="events that do not match the expected filter are discarded permanently",
-                removed="the function also gets the events that the filter now keeps from it",
+                removed="the filter is removed, so the function also gets the events that are currently "
+                "filtered out",
                 is_set=lambda criteria: mapping_or_empty(criteria).get("Filters"),
             ),
             never_defaulted=True,
@@ -235,7 +238,11 @@ EVENT_SOURCE_MAPPING = ResourceType(
         "MaximumRecordAgeInSeconds": Prop(
             write=_EVENT_SOURCE_MAPPING,
             unset=-1,
-            warn=RevertWarning("older records are discarded", _lowers_limit, restates=("D-RETENTION",)),
+            warn=RevertWarning(
+                "records older than the expected maximum age are discarded",
+                _lowers_limit,
+                restates=("D-RETENTION",),
+            ),
             initial_value=-1,
             earlier_defaults=(604800,),
             evidence=_LIMIT_EVIDENCE,

@@ -216,7 +216,8 @@ FUNCTION = ParentType(
             response_path="Code.ImageUri",
             # Other code is compared by its `CodeSha256`, which is outside `Code`.
             error_field=ErrorField("Code.Error", when=lambda context: not _is_zip_package(context)),
-            unreadable_reason="Lambda returns only the location of an image; --strict compares other code",
+            unreadable_reason="Lambda returns only the location of an image. Other code is compared with "
+            "--strict",
             evidence="GetFunction reference: a link to the package",
         ),
         "CodeSigningConfigArn": Prop(
@@ -244,7 +245,7 @@ FUNCTION = ParentType(
             write=_FUNCTION_CONFIGURATION,
             serialize=as_is,
             refuse=RevertWarning(
-                "it cannot be added to or removed from an existing function",
+                "durable execution cannot be added to or removed from an existing function",
                 lambda desired, live: not (isinstance(desired, dict) and isinstance(live, dict)),
             ),
         ),
@@ -360,10 +361,13 @@ FUNCTION = ParentType(
             remove=Write("DeleteFunctionConcurrency", _FUNCTION),
             warn=(
                 RevertWarning(
-                    "all invocations are throttled", lambda desired, _: desired == 0, restates=("B-ZERO",)
+                    "the reserved concurrency becomes 0, so all invocations are throttled",
+                    lambda desired, _: desired == 0,
+                    restates=("B-ZERO",),
                 ),
                 RevertWarning(
-                    "the function can be invoked again", lambda desired, live: live == 0 and desired != 0
+                    "the reserved concurrency is no longer 0, so the function can be invoked again",
+                    lambda desired, live: live == 0 and desired != 0,
                 ),
             ),
             evidence=RECORDED,

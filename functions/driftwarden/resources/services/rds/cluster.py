@@ -93,7 +93,7 @@ _CLUSTER_CHILDREN = (
         created_by="CreateDBInstance",
         effect="An added instance serves the cluster's data",
         is_public=lambda instance: bool(instance.get("PubliclyAccessible")),
-        removal="a DB instance runs workloads",
+        removal="a DB instance may be serving workloads",
     ),
 )
 
@@ -268,8 +268,8 @@ DB_CLUSTER = ParentType(
         "ServerlessV2ScalingConfiguration": Prop(
             drop_empty_result(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
             write=_MODIFY_IMMEDIATELY,
-            refuse=RevertWarning("its capacity cannot be unset", becomes_empty),
-            warn="this may undo an intentional capacity change",
+            refuse=RevertWarning("the Serverless v2 capacity range cannot be unset", becomes_empty),
+            warn="the capacity range changes, which may undo an intentional capacity change",
         ),
         "ServerlessV2ScalingConfiguration.SecondsUntilAutoPause": Prop(
             default=300, evidence="ServerlessV2ScalingConfiguration reference"
@@ -291,7 +291,7 @@ DB_CLUSTER = ParentType(
             write=_MODIFY,
             serialize=as_is,
             unset=ABSENT,
-            refuse=RevertWarning("it would be left without any security group", becomes_empty),
+            refuse=RevertWarning("the resource would be left without any security group", becomes_empty),
         ),
     },
     # A parameter group belongs to one family of versions (CreateDBClusterParameterGroup reference).

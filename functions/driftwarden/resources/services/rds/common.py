@@ -163,7 +163,11 @@ def build_subnet_group_type(name: str, service: str) -> ResourceType:
         ),
         properties={
             "DBSubnetGroupDescription": Prop(
-                write=_SUBNETS, refuse=RevertWarning("a subnet group requires a description", becomes_empty)
+                write=_SUBNETS,
+                refuse=RevertWarning(
+                    "the revert would unset the value, but a subnet group requires a description",
+                    becomes_empty,
+                ),
             ),
             "DBSubnetGroupName": Prop(),
             "SubnetIds": Prop(
@@ -173,7 +177,7 @@ def build_subnet_group_type(name: str, service: str) -> ResourceType:
                 write=_SUBNETS,
                 serialize=as_is,
                 unset=ABSENT,
-                refuse=RevertWarning("it would be left without any subnet", becomes_empty),
+                refuse=RevertWarning("the resource would be left without any subnet", becomes_empty),
             ),
             "Tags": Prop(tag_list, response_path="tags", write=_SUBNET_GROUP_TAGS),
         },

@@ -93,7 +93,7 @@ def _build_monitoring_dependencies(
             ("MonitoringRoleArn",),
             on=("MonitoringInterval",),
             when=lambda database: not get_number(database, "MonitoringInterval", 0),
-            reason="it requires a MonitoringInterval",
+            reason="it requires a MonitoringInterval above 0",
             evidence="ModifyDBInstance reference",
         ),
         only_with(
@@ -103,7 +103,8 @@ def _build_monitoring_dependencies(
             ("DatabaseInsightsMode",),
             on=(insights_enabled_property, _RETENTION),
             when=_lacks_advanced_retention,
-            reason=f"advanced requires Performance Insights data for {_ADVANCED_RETENTION_DAYS} days",
+            reason="the advanced mode requires Performance Insights data to be kept for "
+            f"{_ADVANCED_RETENTION_DAYS} days",
             value="standard",
             evidence="CreateDBCluster reference",
         ),

@@ -94,7 +94,9 @@ def _list_pending_changes(update: CheckedUpdate) -> list[str]:
     return sorted(name for name, value in values.items() if value)
 
 
-UNSET_REFUSAL: Final = RevertWarning("it cannot be unset", becomes_empty)
+UNSET_REFUSAL: Final = RevertWarning(
+    "the revert would unset the value, but it cannot be unset", becomes_empty
+)
 DELETION_PROTECTION_WARNING: Final = RevertWarning(
     "deletion protection is disabled", becomes(False, ABSENT), restates=("D-DEL",)
 )
@@ -110,13 +112,17 @@ INSTANCE_UPGRADE_WARNING: Final = (
 MAINTENANCE_WINDOW_WARNING: Final = (
     "if the window includes the current time, pending maintenance can restart the database"
 )
-PARAMETER_GROUP_WARNING: Final = "the expected group's parameters apply, some only after the next restart"
+PARAMETER_GROUP_WARNING: Final = (
+    "the parameters of the expected parameter group apply, some only after the next restart"
+)
 SHRINK_REFUSAL: Final = RevertWarning("storage cannot shrink", decreases)
 STORAGE_GROWTH_WARNING: Final = "the storage increase cannot be undone"
-PORT_REFUSAL: Final = RevertWarning("a database needs a port", becomes_empty)
+PORT_REFUSAL: Final = RevertWarning(
+    "the revert would unset the value, but a database needs a port", becomes_empty
+)
 PORT_WARNING: Final = "the database restarts, and clients must use the new port"
 LOG_EXPORT_WARNING: Final = RevertWarning(
-    "some of its logs no longer go to CloudWatch", removes_elements, restates=("L-DBLOG",)
+    "some of the database's logs no longer go to CloudWatch", removes_elements, restates=("L-DBLOG",)
 )
 BACKUP_RETENTION_WARNING: Final = RevertWarning(
     "older automated backups are deleted", decreases, loses_data=True, restates=("D-RETENTION",)

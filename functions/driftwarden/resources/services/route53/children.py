@@ -174,6 +174,6 @@ HOSTED_ZONE_CHILDREN = (
         created_by="CreateVPCAssociationAuthorization",
         level=SeverityLevel.MEDIUM,
         effect="A VPC of another account may join the private zone, and resolve its names",
-        removal="the other account may be about to use it",
+        removal="the other account may be about to use the authorization",
     ),
 )

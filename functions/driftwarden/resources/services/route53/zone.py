@@ -185,7 +185,7 @@ HOSTED_ZONE = ParentType(
             read=_read_vpcs,
             write=_VPCS,
             warn=RevertWarning(
-                "a removed VPC can no longer resolve the zone",
+                "each VPC that the revert disassociates can no longer resolve names in the zone",
                 removes_elements,
             ),
             refuse=RevertWarning("a private zone requires at least one VPC", becomes_empty),

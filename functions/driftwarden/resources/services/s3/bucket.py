@@ -313,7 +313,7 @@ BUCKET = ParentType(
             response_path="notifications",
             write=writes.NOTIFICATIONS,
             warn=RevertWarning(
-                "a removed notification is no longer sent",
+                "event notifications that the revert removes are no longer sent",
                 _removes_notifications,
                 safeguard=CARRIES_TRAFFIC,
             ),

@@ -108,7 +108,7 @@ def _list_subscriptions(read: ChildRead) -> Iterator[Child]:
 
 def _get_removal_refusal(subscription: Child) -> str:
     if _is_pending(subscription):
-        return "SNS cannot delete an unconfirmed subscription; it expires by itself"
+        return "SNS cannot delete an unconfirmed subscription. The subscription expires by itself"
     return ""
 
 
@@ -137,7 +137,7 @@ TOPIC_CHILDREN = (
         is_costly=True,
         created_by="PutDataProtectionPolicy",
         effect="An added data protection policy can block or alter messages, and report on their content",
-        removal="it may keep sensitive data from subscribers",
+        removal="the policy may stop sensitive data from reaching subscribers",
     ),
     build_policy_collection(
         "TopicPolicy",

@@ -171,7 +171,7 @@ TOPIC = ParentType(
         "KmsMasterKeyId": Prop(
             empty="",
             write=_TOPIC_ATTRIBUTES,
-            warn=RevertWarning("publishers without access to that key fail", sets_another_value),
+            warn=RevertWarning("publishers without access to the expected KMS key fail", sets_another_value),
             never_defaulted=True,
             evidence=RECORDED,
         ),
@@ -179,7 +179,7 @@ TOPIC = ParentType(
             number,
             write=_TOPIC_ATTRIBUTES,
             default=262_144,
-            warn=RevertWarning("larger messages are rejected", decreases),
+            warn=RevertWarning("messages above the expected maximum size are rejected", decreases),
             evidence="CreateTopic reference",
         ),
         "SignatureVersion": Prop(empty="", write=_TOPIC_ATTRIBUTES, unset="1"),

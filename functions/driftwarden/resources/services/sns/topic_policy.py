@@ -73,7 +73,8 @@ TOPIC_POLICY = ResourceType(
     properties={
         "PolicyDocument": Prop(write=_POLICY),
         "Topics": Prop(
-            refuse="set the policy of each topic by hand",
+            refuse="Driftwarden does not change which SNS topics have this policy. Set the policy of each "
+            "topic manually",
         ),
     },
 )

@@ -310,7 +310,7 @@ IP_SET = ResourceType(
     properties={
         "Addresses": Prop(
             warn=RevertWarning(
-                "rules that use the set no longer block or allow the added addresses",
+                "WAF rules that use the IP set no longer block or allow the added addresses",
                 removes_elements,
                 safeguard="the revert may remove a block on access",
                 reopens_access=True,
