@@ -128,9 +128,9 @@ class TestScan:
         act_after_scanner(monkeypatch, lambda: shops.wait(1 / 60))
         shops.edit("Shop1", Policy=PUBLIC)
         assert (scan_message("Shop1"), len(shops.receive_alerts())) == ("An alert was sent.", 1)
-        assert scan_message("Shop1").startswith("No new alert was sent. The last was sent 20")
+        assert scan_message("Shop1").startswith("No new alert was sent. The last alert was sent 20")
         del shops.account.get("Shop1", "Queue")["Policy"]
-        assert scan_message("Shop1") == "On-call was told that the drift has ended."
+        assert scan_message("Shop1") == "An alert was sent to say that the drift is gone."
 
     @pytest.mark.parametrize("fault", ["corrupt", "outdated", "denied"])
     def test_unusable_history_does_not_read_as_no_alert(
@@ -189,7 +189,7 @@ class TestScan:
             shops.edit("Shop1", VisibilityTimeout=value)
             shops.wait(0.01)
             result = invoke("scan", "Shop1")
-            assert (result.status, "Fleet all announces the change" in result.out) == (len(rows), True)
+            assert (result.status, "Fleet all will send an alert" in result.out) == (len(rows), True)
             assert (list_rows("Shop1"), shops.receive_alerts()) == (rows, [])
             shops.wait(1 / 60)
             assert [alert["kind"] for alert in shops.receive_alerts()] == [kind]
@@ -200,9 +200,9 @@ class TestScan:
     @pytest.mark.parametrize(
         ("empty_topics", "fault", "expected"),
         [
-            ({"alerts", "chat"}, "", "The alert waits, because its topic has no confirmed subscriber."),
+            ({"alerts", "chat"}, "", "will be retried, because its SNS topic has no confirmed subscriber."),
             ({"alerts"}, "", "within a few minutes."),
-            (set(), "ListSubscriptionsByTopic", "unless the subscription is unconfirmed."),
+            (set(), "ListSubscriptionsByTopic", "unless the SNS subscription is unconfirmed."),
         ],
     )
     def test_says_whether_anyone_can_receive_the_alert(
@@ -292,7 +292,7 @@ class TestFleetStack:
         assert "Nothing was found" in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=5)
         invoke("scan", "Shop1")
-        assert "is sent by the next scan of fleet all at the latest." in explain("Shop1")
+        assert "will be sent by the next scan of fleet all at the latest." in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=30, Policy=PUBLIC)
         shops.run()
         text = explain("Shop1")
@@ -418,4 +418,4 @@ class TestListedStack:
             raise DeploymentNotFound("There is no deployment.")
 
         monkeypatch.setattr("driftwarden.deployment.lookup.find_deployment", fail)
-        assert "There is no deployment. Nothing watches Shop" in invoke("explain", "Shop").err
+        assert "There is no deployment. No scheduled scan of Shop" in invoke("explain", "Shop").err
