@@ -159,17 +159,17 @@ def accept(store: StackSource, plan: AcceptPlan, redactor: Redactor) -> bool:
         AcceptedValue.from_scan(state, finding) for item in plan.acceptances for finding in item.findings
     ]
     fields = {"accepted_by": plan.accepted_by, "reason": plan.reason, "expires": plan.expires}
-    known = _list_acceptance_ids(state)
+    reviewed_ids = _list_acceptance_ids(state)
 
     # A value in the state would outlast an acceptance that expires.
     if state.ref.source is not SourceKind.CDKD or plan.expires:
-        store_acceptances(store.control, state.ref, values, known, **fields)
+        store_acceptances(store.control, state.ref, values, reviewed_ids, **fields)
         return False
 
     with store.control.lock(state.ref, LockOperation.ACCEPT) as lock:
         is_changed = _write_state(store, plan, lock, redactor)
         # If this write fails, the values remain findings and can be accepted again.
-        store_acceptances(store.control, state.ref, values, known, **fields)
+        store_acceptances(store.control, state.ref, values, reviewed_ids, **fields)
     return is_changed
 
 
@@ -181,7 +181,7 @@ def store_acceptances(
     control: ControlStore,
     ref: StackRef,
     values: Sequence[AcceptedValue],
-    known: Collection[str],
+    reviewed_ids: Collection[str],
     *,
     accepted_by: str,
     reason: str,
@@ -193,7 +193,7 @@ def store_acceptances(
         control: The stack's store.
         ref: The stack.
         values: What to accept.
-        known: The ids of the acceptances that existed when the person reviewed the values.
+        reviewed_ids: The ids of the acceptances that existed when the person reviewed the values.
         accepted_by: The caller's ARN.
         reason: Why the values are correct, without secrets.
         expires: The last day on which they are accepted (ISO 8601, UTC), or "".
@@ -209,16 +209,16 @@ def store_acceptances(
         )
         added.setdefault(finding.logical_id, []).append(entry)
     if values:
-        control.add_acceptances(ref, values[0].stack_arn, added, known)
+        control.add_acceptances(ref, values[0].stack_arn, added, reviewed_ids)
 
 
-def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) -> AcceptanceEntry:
+def build_entry(finding: Finding, value_hash: str, declaration_hash: str, **fields: Any) -> AcceptanceEntry:
     """Return the acceptance of a finding's redacted value, dated now.
 
     Args:
         finding: The finding to accept.
         value_hash: The hash that identifies its live value, or "" if there is none.
-        scope: The hash of the resource's identity and its declaration at the path, from `hash_scope`.
+        declaration_hash: The hash of the resource's identity and its declaration at the path (`hash_scope`).
         **fields: `accepted_by`, `reason` and optionally `expires`.
     """
     if finding.live is not ABSENT:
@@ -228,7 +228,7 @@ def build_entry(finding: Finding, value_hash: str, scope: str, **fields: Any) ->
         path=finding.path,
         hash=value_hash,
         kind=finding.kind.value,
-        declaration_hash=scope,
+        declaration_hash=declaration_hash,
         accepted_at=now,
         **fields,
     )

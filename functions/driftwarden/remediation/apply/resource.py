@@ -60,16 +60,16 @@ class ResourceReverter:
             return _build_unread_result(job, scanned)
 
         # An item that is no longer a finding must really have its planned value.
-        undone = _list_items_without_finding(job, scanned)
-        answer = check_reverted(undone, scanned)
+        unreported = _list_items_without_finding(job, scanned)
+        answer = check_reverted(unreported, scanned)
         if answer.is_no:
             return job.build_result(RevertStatus.CHANGED, answer.reason)
         if not answer.is_yes:
             return job.build_result(RevertStatus.FAILED, answer.reason)
 
         # What someone has undone by hand does not block the rest. After a deploy, that is unproven.
-        if len(undone) < len(job.items) and not self.state_changed:
-            job = job.drop_items({item.path_segments for item in undone})
+        if len(unreported) < len(job.items) and not self.state_changed:
+            job = job.drop_items({item.path_segments for item in unreported})
         return self._revert_sendable_items(job, scanned)
 
     def _revert_sendable_items(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:

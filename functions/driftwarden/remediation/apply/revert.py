@@ -124,7 +124,7 @@ class Reverter:
 
             stop = threading.Event()
             worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
-            recorder = _ConfirmationRecorder(control, plan.ref)
+            recorder = _UnconfirmedRecorder(control, plan.ref)
             updated = [job.logical_id for job in jobs if job.step]
             records = add_revert_dependencies(worker.scanner.context, updated, worker.put_backs.dependencies)
             results = run_in_dependency_order(
@@ -221,7 +221,7 @@ def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
     return pause
 
 
-class _ConfirmationRecorder:
+class _UnconfirmedRecorder:
     """Records one stack's unconfirmed reverts while its lock is held. Thread-safe."""
 
     def __init__(self, control: ControlStore, ref: StackRef) -> None:

@@ -31,7 +31,7 @@ from driftwarden.state.lock import StackLock
 
 log = logging.getLogger(__name__)
 
-_OVERLAP: Final = "a stack update may have overlapped this revert, so check the resource."
+_CONCURRENT_UPDATE: Final = "a stack update may have overlapped this revert, so check the resource."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,14 +61,14 @@ class RevertWorker:
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
         result = self._try_revert(job)
-        overlap = self._find_overlap()
-        if overlap:
-            result = result.add_note(RevertStatus.FAILED, overlap)
+        conflict = self._detect_stack_update()
+        if conflict:
+            result = result.add_note(RevertStatus.FAILED, conflict)
         # Later jobs must not remove the replacement of a value that this one failed to put back.
         self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
 
-        if overlap:
-            return _omit_live_values(job, result, overlap)
+        if conflict:
+            return _omit_live_values(job, result, conflict)
         return result
 
     def _try_revert(self, job: RevertJob) -> RevertResult:
@@ -86,16 +86,16 @@ class RevertWorker:
             )
             return job.build_result(RevertStatus.FAILED, reason)
 
-    def _find_overlap(self) -> str:
+    def _detect_stack_update(self) -> str:
         """Return "" if no deploy ran since the state was loaded, or else a reason without text from AWS."""
         try:
             self.confirm_no_deploy()
         except (LockHeld, StateConflict) as error:
-            return f"{_OVERLAP} {error}"
+            return f"{_CONCURRENT_UPDATE} {error}"
         except Exception as error:
             return (
-                f"{_OVERLAP} The check for a stack update failed ({type(error).__name__}). Run a scan to "
-                "see why."
+                f"{_CONCURRENT_UPDATE} The check for a stack update failed ({type(error).__name__}). "
+                "Run a scan to see why."
             )
         return ""
 

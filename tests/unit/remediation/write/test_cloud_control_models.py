@@ -103,8 +103,8 @@ def test_write_only_object_with_a_create_only_field_is_left_out_with_a_warning()
     patch = make_patch("Pipes::Pipe", {"Description": "b"}, {"Description": "a"}, template)
     assert [operation["path"] for operation in patch.operations] == ["/Description"]
     assert [warning.text for warning in patch.warnings] == [
-        "SourceParameters cannot be read or sent again, so the update leaves it out. Check its value after the "
-        "revert"
+        "SourceParameters cannot be read or sent again, so the update leaves it out. "
+        "Check its value after the revert"
     ]
 
 
