@@ -34,8 +34,8 @@ def add_revert_dependencies(
     """
     records = dict(context.siblings)
     for name in records.keys() & updates:
-        if rule := find_recreation(records[name].resource_type):
-            required = (other.logical_id for other in rule.requires(records[name], context))
+        if recreation := find_recreation(records[name].resource_type):
+            required = (other.logical_id for other in recreation.requires(records[name], context))
             records[name] = replace(records[name], dependencies=(*records[name].dependencies, *required))
 
     pairs = {(removal.logical_id, item.logical_id) for removal, items in put_backs.items() for item in items}

@@ -57,8 +57,8 @@ def iter_dependent_actions(
             # The service decrypts with the old key, to encrypt with the new one.
             replaced = _select_actions(prop, [value for value in before if value not in after])
             yield DependentActions(segments[0], actions | (replaced & {_DECRYPT}), prop.fails_silently)
-        elif users := [name for name in written if _uses_unchanged(name, properties.get(name), prop)]:
-            yield DependentActions(min(users), _select_actions(prop, after), prop.fails_silently)
+        elif causes := [name for name in written if _uses_unchanged(name, properties.get(name), prop)]:
+            yield DependentActions(min(causes), _select_actions(prop, after), prop.fails_silently)
 
 
 def _get_properties(resource_type: str) -> Mapping[str, Prop]:

@@ -65,14 +65,14 @@ class LiveElementFinder:
         if len(expected) == len(self._live):
             at_same_index = self._live[index]
         matches_value = partial(matches, value)
-        if not _has_hidden_part(value):
+        if not _has_unknown_part(value):
             return next(filter(matches_value, self._iter_candidates(value)), at_same_index)
         candidates = list(filter(matches_value, self._live))
         if not candidates:
             return at_same_index
 
         # An unknown part matches anything, so it must not take the live element of another entry.
-        fully_known = [item for item in expected if not _has_hidden_part(item)]
+        fully_known = [item for item in expected if not _has_unknown_part(item)]
         _, unclaimed = find_unmatched(fully_known, candidates, matches)
         if len(unclaimed) == expected.count(value):
             # Identical entries take the unclaimed elements in order.
@@ -83,7 +83,7 @@ class LiveElementFinder:
         return ABSENT
 
 
-def _has_hidden_part(value: Any) -> bool:
+def _has_unknown_part(value: Any) -> bool:
     return any(node is UNKNOWN or node == MASK for node in iter_nodes(value))
 
 
