@@ -57,7 +57,7 @@ def require_deployment(*excluded: str) -> FollowUp:
     Source: API Gateway Developer Guide, "Updates to a REST API that require redeployment".
     """
     return FollowUp(
-        "a stage serves its last deployment, so callers do not see the revert yet. Unless the stage's "
+        "a stage serves its last deployment, so callers may not see the revert yet. Unless the stage's "
         "DeploymentId is reverted too, deploy the API and then accept the new DeploymentId",
         _list_deploy_commands,
         not_needed_for=excluded,

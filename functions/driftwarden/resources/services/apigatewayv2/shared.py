@@ -49,7 +49,7 @@ def _list_deploy_commands(record: ResourceState, stack: SiblingLookup) -> Iterat
 def require_deployment(*excluded: str) -> FollowUp:
     """Declare that all but the `excluded` properties need a deployment (CreateStage reference)."""
     return FollowUp(
-        "a stage without AutoDeploy serves its last deployment, so callers do not see the revert yet. "
+        "a stage without AutoDeploy serves its last deployment, so callers may not see the revert yet. "
         "Unless the stage's DeploymentId is reverted too, deploy the API and then accept the new "
         "DeploymentId",
         _list_deploy_commands,
