@@ -254,9 +254,9 @@ class EventHistory:
         except (BotoCoreError, ClientError) as error:
             code = get_error_code(error) or type(error).__name__
             if code in ACCESS_DENIED_CODES:
-                self.error = LookupDeniedError("CloudTrail lookup was denied; allow cloudtrail:LookupEvents")
+                self.error = LookupDeniedError("CloudTrail lookup was denied. Allow cloudtrail:LookupEvents")
             else:
-                self.error = EventHistoryError(f"CloudTrail lookup failed ({code}); try again later")
+                self.error = EventHistoryError(f"CloudTrail lookup failed ({code}). Try again later")
             raise self.error from error
 
 

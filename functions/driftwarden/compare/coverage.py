@@ -27,8 +27,8 @@ from driftwarden.properties.rules.properties import PropertyContext, get_record_
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.schema.store import get_schema, list_editable_paths
 
-NOT_RETURNED_REASON: Final = "AWS did not return it"
-WRITE_ONLY_REASON: Final = "write-only: the read never returns it"
+NOT_RETURNED_REASON: Final = "AWS did not return this value"
+WRITE_ONLY_REASON: Final = "the property is write-only, so AWS never returns it"
 UNSUPPORTED_REASON: Final = "this version of Driftwarden cannot read it"
 
 _DeclaredValues: TypeAlias = Sequence[tuple[PropertyPath, Any]]

@@ -100,7 +100,8 @@ def run_read(context: ReadContext) -> ReadResult:
     # If we are unsure of the form of the id, "not found" does not prove a deletion.
     if not record.id_verified and _may_be_wrong_id(result, context):
         return UnsupportedResource(
-            f"AWS found no {record.resource_type} with this id; it was deleted, or its API uses another id"
+            f"AWS found no {record.resource_type} with this id. Either the resource was deleted, or its API "
+            "uses another id"
         )
     return result
 
@@ -116,7 +117,7 @@ def _run_reader(context: ReadContext) -> ReadResult:
     record = context.record
     if not record.physical_id:
         return ReadFailure(
-            reason=f"the state records no physical id for {record.logical_id}; {RESTORE_STATE}"
+            reason=(f"the state records no physical id for {record.logical_id}. To fix that, {RESTORE_STATE}")
         )
     try:
         if context.spec.service == CLOUD_CONTROL_SERVICE:
@@ -140,8 +141,10 @@ def _describe_reader_error(context: ReadContext, error: Exception) -> ReadFailur
         called = ", ".join(dict.fromkeys(context.called_operations))
         last_operation = context.called_operations[-1]
     return ReadFailure(
-        reason=f"the reader of {record.resource_type} could not process a response "
-        f"({detail}; it called {called}). Run the scan again, and report a bug if this persists.",
+        reason=(
+            f"Driftwarden could not process a response for {record.resource_type} ({detail}; it called "
+            f"{called}). Run the scan again, and report a bug if this persists."
+        ),
         operation=last_operation,
         code="UnexpectedAnswer",
     )

@@ -169,7 +169,7 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
     if isinstance(error, ParamValidationError):
         detail = (
             "was not sent because the stack has an invalid physical id, type or name for "
-            f"{record.logical_id}; {CHECK_DECLARATION}"
+            f"{record.logical_id}. To find the cause, {CHECK_DECLARATION}"
         )
     elif isinstance(error, ReadDeadlineError):
         detail = (
@@ -182,7 +182,7 @@ def _wrap_botocore_error(error: BotoCoreError, operation: str, record: ResourceS
         detail = f"was not sent. {problem}"
     else:
         detail = (
-            f"got no response ({type(error).__name__}: {error}). Run the scan again; if this persists, "
+            f"got no response ({type(error).__name__}: {error}). Run the scan again. If this persists, "
             "check the network and the endpoint"
         )
     # Such a response was already retried, so the endpoint has nothing else to return.

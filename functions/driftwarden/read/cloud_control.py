@@ -96,7 +96,8 @@ def _get_resource(context: ReadContext) -> ReadResult:
         result == DeletedResource() or _failed_with(result, _INVALID_IDENTIFIER_CODE)
     ):
         return UnsupportedResource(
-            f"Cloud Control found no {resource_type}; the recorded id may not be a Cloud Control identifier"
+            f"Cloud Control found no {resource_type}, but the recorded id may not be a Cloud Control "
+            "identifier"
         )
     if _failed_with(result, *_NO_READ_HANDLER_CODES):
         return UnsupportedResource(f"Cloud Control has no read handler for {resource_type}")

@@ -43,7 +43,7 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
         response = access.request("s3", "GetObject", request, access.region)
         with closing(response["Body"]) as body:
             if _may_have_changed(response, location, deployed_at):
-                raise ValueUnavailable("the S3 object was overwritten after the deploy")
+                raise ValueUnavailable("the S3 object was overwritten after the stack update")
             content: bytes = body.read(MAX_DEFINITION_MIB * 2**20 + 1)
         if len(content) > MAX_DEFINITION_MIB * 2**20:
             raise ValueUnavailable(f"the S3 object is larger than {MAX_DEFINITION_MIB} MiB")
@@ -55,7 +55,7 @@ def download_definition(access: ReadAccess, location: Mapping[str, str], deploye
         raise _explain_error(error, location["Bucket"]) from error
     except (BotoCoreError, HTTPError) as error:
         log_failure("s3:GetObject", error)
-        reason = f"the download failed ({type(error).__name__}); run the scan again"
+        reason = f"the download failed ({type(error).__name__}). Run the scan again"
         raise ValueUnavailable(reason, fixable=True, fault=find_fault(error, "s3")) from error
 
 
@@ -84,11 +84,13 @@ def _explain_error(error: ClientError, bucket: str) -> ValueUnavailable:
     if is_missing_object(error):
         return ValueUnavailable("the S3 object no longer exists")
     if action == "kms:Decrypt":
-        advice = join_advice("allow it to decrypt the object", format_key_advice(""))
+        advice = join_advice("Allow the caller to decrypt the object", format_key_advice(""))
     elif code in ACCESS_DENIED_CODES:
-        advice = join_advice("allow it on the bucket", format_config_advice("asset_buckets", [bucket]))
+        advice = join_advice(
+            "Allow that action on the bucket", format_config_advice("asset_buckets", [bucket])
+        )
     else:
-        advice = "run the scan again"
+        advice = "Run the scan again"
     return ValueUnavailable(
-        f"s3:GetObject failed with {code}; {advice}", fixable=True, fault=find_fault(error, "s3")
+        f"s3:GetObject failed with {code}. {advice}", fixable=True, fault=find_fault(error, "s3")
     )

@@ -266,7 +266,7 @@ def _send_main_call(call: Call, context: ReadContext, params: Mapping[str, Any])
     response = _send_call(call, context, {**params, **fallback.params})
     summary = f"{failure.operation} failed with {failure.code}"
     action = ""
-    advice = "Check that the key that encrypts it is enabled"
+    advice = "Check that the KMS key that encrypts the value is enabled"
     if failure.code == fallback.denied_code:
         action = _DECRYPT
         advice = _advise_on_key(find_denied_resource(str(failure)))
@@ -277,7 +277,7 @@ def _send_main_call(call: Call, context: ReadContext, params: Mapping[str, Any])
 
 
 def _advise_on_key(key_arn: str) -> str:
-    return join_advice(f"Grant {_DECRYPT} on the key that encrypts it", format_key_advice(key_arn))
+    return join_advice(f"Grant {_DECRYPT} on the KMS key that encrypts the value", format_key_advice(key_arn))
 
 
 def _select_result(call: Call, response: Any) -> Any:

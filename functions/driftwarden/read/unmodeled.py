@@ -56,7 +56,7 @@ def list_unmodeled_gaps(context: ReadContext) -> Iterator[Gap]:
         if get_property_context(context.spec.name, path).is_unknown_field:
             yield Gap(path=path, reason=UNSUPPORTED_REASON, fixable=False)
         else:
-            reason = "the installed botocore cannot read it; upgrade boto3 and botocore"
+            reason = "the installed botocore cannot read this value. Upgrade boto3 and botocore"
             yield Gap(path=path, reason=reason, fixable=True)
 
 

@@ -27,15 +27,20 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 ORIGIN_FILE: Final = "scan/snapshots/origin.py"
 """The `Explanation.defined_in` of a decision about whether a deploy set a value."""
-_UNCHECKED_RULE: Final = "The value is undeclared, and no default, snapshot or capture says what to expect."
+_UNCHECKED_RULE: Final = (
+    "The value is undeclared, and there is no known default or earlier value to compare it with."
+)
 _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
-    Kind.ADDITION: "This stack does not declare it",
-    Kind.TEMPLATE_MISMATCH: "Template mismatch: the live value equals cdkd's capture, but not the template",
+    Kind.ADDITION: ("This stack does not declare this child resource"),
+    Kind.TEMPLATE_MISMATCH: (
+        "Template mismatch: the live value equals the value that cdkd recorded after its last stack "
+        "update, but not the template"
+    ),
 }
 _REASONS_BY_CAUSE: Final = {
-    GapCause.MASKED: "The state has a mask in place of the value",
-    GapCause.UNLISTED: "The children could not be listed",
+    GapCause.MASKED: ("The stack's state has a mask in place of the expected value"),
+    GapCause.UNLISTED: ("The child resources could not be listed"),
 }
 
 
@@ -113,7 +118,7 @@ def _explain_difference(difference: Difference) -> PathDecision:
     suppression = difference.suppression
     if suppression and difference.is_expected:
         if suppression.recheck_at:
-            rule = f"It is a {suppression.reason}."
+            rule = f"The difference is suppressed for now, as a {suppression.reason}."
         elif suppression.kind is SuppressionKind.OTHER_STACK:
             rule = f"Declared by {suppression.by}."
         else:
@@ -121,9 +126,9 @@ def _explain_difference(difference: Difference) -> PathDecision:
         return PathDecision(difference.path, Verdict.EXPLAINED, rule)
 
     if difference.expected_from is ExpectedFrom.SNAPSHOT:
-        rule = "It changed since the snapshot"
+        rule = "The value has changed since an earlier scan stored it in the snapshot"
     else:
-        rule = _RULES_BY_KIND.get(difference.kind, "No rule treats these values as equivalent")
+        rule = _RULES_BY_KIND.get(difference.kind, "No comparison rule treats these values as equivalent")
     if note := describe_ownership(difference):
         rule += f"; {note}"
     return PathDecision(difference.path, Verdict.DIFFERS, f"{rule}.")

@@ -47,12 +47,19 @@ from driftwarden.secrets.resolve.resolvers import LiveResolver
 from driftwarden.state.lock import LockStatus
 from driftwarden.state.source import StackSource
 
-PARTIAL_SCAN_WARNING: Final = "this report covers only the selection; the rest of the stack was not scanned"
-_OUTDATED_WARNING: Final = "a deploy is running, so the values that it has yet to update were not compared"
-_MASKED_WARNING: Final = "new texts are masked until the deploy ends, because it may have made them secret"
-_UNKNOWN_LOCK_WARNING: Final = "new texts are masked, because the lock that shows a deploy could not be read"
+PARTIAL_SCAN_WARNING: Final = "this report covers only the selection. The rest of the stack was not scanned"
+_OUTDATED_WARNING: Final = (
+    "a stack update is running, so the values that it has yet to change were not compared"
+)
+_MASKED_WARNING: Final = (
+    "new text values are masked until the stack update finishes, because the update may have made them secret"
+)
+_UNKNOWN_LOCK_WARNING: Final = (
+    "new text values are masked, because the stack's lock could not be read. A stack update may be "
+    "running, and may have made them secret"
+)
 _MAX_RESCANS: Final = 3
-_DEPLOYED_REPEATEDLY: Final = LockStatus(activity="it was deployed during every scan attempt")
+_DEPLOYED_REPEATEDLY: Final = LockStatus(activity=("the stack was updated during every scan attempt"))
 
 PreviewCallback: TypeAlias = Callable[[StackReport], None]
 """Called with a stack's provisional report, while other stacks are still being read.
@@ -88,8 +95,8 @@ class StackScanDetails:
         if self.is_masked_for_deploy:
             name = format_stack_name(self.state.ref)
             raise StateConflict(
-                f"Stack {name} was being deployed while it was scanned, or its lock could not be read. "
-                "Scan it again."
+                f"Stack {name} was being updated while it was scanned, or its lock could not be read. Scan "
+                "it again."
             )
 
 
@@ -458,7 +465,7 @@ def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUs
     findings = tuple(finding for result in ordered for finding in result.findings)
 
     if stack.lock.activity and not all(finding.suppression for finding in findings):
-        warnings.append(f"the differences may be caused by a deploy: {stack.lock.activity}")
+        warnings.append(f"the differences may be caused by a stack update: {stack.lock.activity}")
     if only:
         warnings.append(PARTIAL_SCAN_WARNING)
     if masks_more:

@@ -49,8 +49,13 @@ def _credit_creator(author: Author, resource: UnmanagedResource) -> Author:
 
 def _describe_creator(resource: UnmanagedResource) -> Author:
     if resource.creator is None:
-        return Author(state=AuthorState.UNCONFIRMED, doubt="its creation was not seen")
+        return Author(
+            state=AuthorState.UNCONFIRMED,
+            doubt=("Driftwarden did not see the resource's creation in CloudTrail"),
+        )
     creator = replace(resource.creator, certainty="exact")
     if creator.is_tool:
         return Author(state=AuthorState.CONFIRMED, role=creator.role, identities=(creator,))
-    return Author(state=AuthorState.UNCONFIRMED, identities=(creator,), doubt="the caller is no tool's role")
+    return Author(
+        state=AuthorState.UNCONFIRMED, identities=(creator,), doubt=("the caller is not an automated role")
+    )

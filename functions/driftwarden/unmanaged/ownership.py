@@ -107,7 +107,7 @@ class OwnerSearch:
         for deploy in self._deploys:
             # A later deploy did not create it. In a busy account, some deploy is always running.
             if deploy.started_at <= resource.since and (deploy.is_local or is_global_type(resource.type)):
-                return f"Stack {deploy.stack} is being deployed."
+                return f"Stack {deploy.stack} is being updated."
         return self.failure
 
     def _iter_batches(self) -> Iterator[Sequence[_Stack]]:

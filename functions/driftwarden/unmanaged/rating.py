@@ -39,11 +39,11 @@ MAX_HARMLESS: Final = 500
 """The most resources without a critical finding that stay listed. A CloudFormation stack has as many."""
 _SAFE_VALUES: Final = {"AWS::RDS::DBInstance": {"PubliclyAccessible": False}}
 """Declared because AWS's default can be unsafe, and an undeclared default is no difference."""
-_DOUBT: Final = "a stack may have this resource, because not every stack could be checked"
+_DOUBT: Final = "this resource may belong to a stack, because not every stack could be checked"
 
 _DELETED: Final = ProvedClosure(FindingState.REMOVED, "the resource was deleted")
 _OMITTED: Final = ProvedClosure(
-    FindingState.REMOVED, "the list is full, so the resource is no longer scanned"
+    FindingState.REMOVED, "the list of unmanaged resources is full, so the resource is no longer scanned"
 )
 _NOW_CRITICAL: Final = ProvedClosure(FindingState.REPLACED, "the resource now has a critical finding")
 _NOW_HARMLESS: Final = ProvedClosure(FindingState.RESOLVED, "the value is gone, or is no longer critical")

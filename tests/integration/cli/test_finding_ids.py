@@ -76,7 +76,7 @@ def test_ended_finding_does_not_make_a_drifted_resource_look_clean(queue: ShopSt
     queue.scan()
     edit(queue, VisibilityTimeout=30)
     text = run("explain", TIMEOUT).out
-    assert "this scan has no difference with the id" in text
+    assert "this scan found no difference with the id" in text
     assert "1 other finding" in text
     assert "no drift" not in text
     assert "No action" not in text
@@ -145,7 +145,7 @@ def test_id_of_a_masked_key_stays_with_its_entry(harness: ScannerHarness, queue:
 
 def test_ids_of_masked_keys_that_look_alike_select_nothing(queue: ShopStack) -> None:
     ids = set(set_tags(queue, dict.fromkeys(TOKENS, "copy")).values())
-    assert ["selects nothing" in revert(text).output for text in ids] == [True, True]
+    assert ["cannot be used" in revert(text).output for text in ids] == [True, True]
     set_tags(queue, {TOKENS[1]: "copy"})
     assert ["No finding has the id" in revert(text).output for text in ids] == [True, True]
 

@@ -38,13 +38,13 @@ def no_rescan(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
-@pytest.mark.parametrize("outcome", ["has ended", "is accepted"])
+@pytest.mark.parametrize("outcome", ["is closed", "is accepted"])
 def test_closed_finding_is_skipped(
     account: Account, run_scanner: Scanner, command: tuple[str, ...], outcome: str
 ) -> None:
     timeout, delay = edit(account)
     run_scanner()
-    if outcome == "has ended":
+    if outcome == "is closed":
         account.set_timeout(30)
     else:
         run(account, "accept", timeout, "--reason", "intended")
@@ -52,7 +52,7 @@ def test_closed_finding_is_skipped(
     warnings = run(account, *command, timeout, delay)
     assert f"{timeout} (Jobs:VisibilityTimeout) is skipped, because it {outcome}" in warnings
     assert account.find_drift() == []
-    assert account.get_timeout() == (30 if outcome == "has ended" else 90)
+    assert account.get_timeout() == (30 if outcome == "is closed" else 90)
 
 
 def test_ended_finding_is_skipped_without_a_deployment(account: Account, tmp_path: Path) -> None:
@@ -60,5 +60,5 @@ def test_ended_finding_is_skipped_without_a_deployment(account: Account, tmp_pat
     account.set_timeout(30)
     accept = ("accept", "--reason", "import", "--ignore-file", str(tmp_path / "rules.toml"))
     for command in (accept, ("drift", "--revert")):
-        assert f"{timeout} is skipped, because it has ended" in run(account, *command, timeout, delay)
+        assert f"{timeout} is skipped, because it is closed" in run(account, *command, timeout, delay)
     assert account.find_drift() == []

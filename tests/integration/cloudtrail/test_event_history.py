@@ -158,7 +158,7 @@ class TestAuthors:
         shop.records.append(late)
         text = shop.account.run("explain", "Shop", "Jobs", "--source", "cloudformation").out
         assert re.search(r"[Bb]y mal, .* UTC, with SetQueueAttributes", text)
-        assert re.search(r"earlier writer: ana, .* UTC, with SetQueueAttributes", text)
+        assert re.search(r"earlier write by ana, .* UTC, with SetQueueAttributes", text)
 
     @pytest.mark.parametrize("is_late", [False, True])
     def test_deletion_alerts_at_once_and_names_only_who_deleted(self, shop: Shop, is_late: bool) -> None:
@@ -232,7 +232,7 @@ class TestSideEffects:
         shop.deploy()
         arguments = ("drift", "Shop", "--source", "cloudformation", "--strict")
         result = shop.account.run(*arguments)
-        assert (result.status, f"{DERIVED}: side effect of the deploy" in result.out) == (0, True)
+        assert (result.status, f"{DERIVED}: side effect of the stack update" in result.out) == (0, True)
         shop.records.append(shop.build_record())
         assert shop.account.run(*arguments).status == 1
 

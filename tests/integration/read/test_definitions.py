@@ -537,8 +537,8 @@ def test_capture_of_cdkd_is_compared_after_the_object_expired(account: Account, 
 @pytest.mark.parametrize(
     ("content", "options", "reason"),
     [
-        ("StartAt: Other", {"days_ago": 1}, "overwritten after the deploy"),
-        ("StartAt: Other", {"days_ago": 1, "Version": "null"}, "overwritten after the deploy"),
+        ("StartAt: Other", {"days_ago": 1}, "overwritten after the stack update"),
+        ("StartAt: Other", {"days_ago": 1, "Version": "null"}, "overwritten after the stack update"),
         ("", {"Key": "expired"}, "no longer exists"),
         (b"\xff", {}, "not UTF-8"),
         ("a" * (2 * 2**20 + 1), {}, "larger than 2 MiB"),

@@ -362,7 +362,7 @@ class TestEveryScan:
 class TestMissingAuthor:
     @pytest.mark.parametrize(
         ("code", "reason"),
-        [("AccessDenied", "denied; allow cloudtrail:LookupEvents"), ("Throttling", "failed (Throttling)")],
+        [("AccessDenied", "denied. Allow cloudtrail:LookupEvents"), ("Throttling", "failed (Throttling)")],
     )
     def test_alert_and_status_name_a_failed_lookup(
         self, stacks: ListedStacks, code: str, reason: str

@@ -67,7 +67,7 @@ def test_partial_report_is_marked_and_does_not_replace_latest(shop: PartialScanS
     shop.edit("Orders")
     report = shop.harness.report(shop.scan("Orders")["report"])
     assert report["scannedResources"] == ["Orders"]
-    assert "the rest of the stack was not scanned" in report["warnings"][0]
+    assert "The rest of the stack was not scanned" in report["warnings"][0]
     assert shop.harness.body(LATEST) == latest
 
 

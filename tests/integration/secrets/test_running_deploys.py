@@ -108,7 +108,7 @@ def test_secret_that_no_state_marks_yet_is_not_stored(
         assert len(shop.findings) == 1
         assert secret not in shop.outputs
         assert hash_value(json.dumps(secret)) not in shop.outputs
-    assert "new texts are masked until the deploy ends" in shop.outputs
+    assert "new text values are masked until the stack update finishes" in shop.outputs
 
 
 @pytest.mark.parametrize(
@@ -202,7 +202,7 @@ def test_failed_read_of_the_lock_shows_no_new_text(shop: Shop, error: str) -> No
 
     assert len(shop.findings) == 1
     assert SECRET not in shop.outputs
-    assert "the lock that shows a deploy could not be read" in shop.outputs
+    assert "the stack's lock could not be read" in shop.outputs
 
 
 def test_edit_that_a_failed_read_of_the_lock_masked_alerts_once(shop: Shop) -> None:
@@ -426,7 +426,7 @@ def test_masked_scan_gives_no_plan_after_the_lock_is_gone(
     result = invoke_cli_without_capsys("drift", "Shop", "--revert", "--dry-run")
 
     assert result.status == 1
-    assert "was being deployed while it was scanned" in result.err
+    assert "was being updated while it was scanned" in result.err
 
 
 def test_deploy_of_a_secret_leaves_no_finding(shop: Shop) -> None:

@@ -130,7 +130,7 @@ reason = "orders are processed twice"
         old = f"{self.RAISE}expires = 2020-02-01\nowner = 'team-shop'\n"
         result = build_report(TIMEOUT, rules=old)
         assert result.findings[0].severity.level is SeverityLevel.MEDIUM
-        assert "expired on 2020-02-01 and no longer applies; ask team-shop" in result.warnings[0]
+        assert "expired on 2020-02-01 and no longer applies. Ask team-shop" in result.warnings[0]
 
     @pytest.mark.parametrize(
         ("text", "message"),

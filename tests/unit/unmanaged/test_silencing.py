@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 __all__ = ["memory_environment"]
 
-DOUBT = "a stack may have this resource"
+DOUBT = "this resource may belong to a stack"
 SECRET = "maple-lantern-4417"
 
 

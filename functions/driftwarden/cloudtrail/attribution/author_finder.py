@@ -212,7 +212,7 @@ class AuthorFinder:
             EventHistoryError: A request failed.
         """
         if subject.logical_id not in self.state.records:
-            doubt = "the resource has left the stack"
+            doubt = "the resource is no longer in the stack"
             return Author(state=AuthorState.UNCONFIRMED, identities=tuple(known), doubt=doubt)
         # To save requests, first skip the time since the fleet's last run, which may have seen the write.
         if not known and not has_elapsed(query.seen_at, self.now, EVENT_HISTORY_LAG):

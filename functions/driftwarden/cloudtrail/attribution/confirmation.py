@@ -36,13 +36,15 @@ CERTAINTY_BY_EFFECT: Final[dict[Effect, Certainty]] = {
     Effect.POSSIBLE: "resource only",
 }
 _NO_WRITE: Final = "CloudTrail shows no write of this value"
-_SEVERAL_WRITERS: Final = "several identities wrote the property"
-_NOT_A_TOOL: Final = "only a role that no person is using counts as a tool"
+_SEVERAL_WRITERS: Final = "several principals changed the property"
+_NOT_A_TOOL: Final = "only a role that no person is using counts as automation"
 _INCOMPLETE: Final = "CloudTrail had too many records to read"
-_UNKNOWN_RESOURCE: Final = "CloudTrail does not show which resource another identity changed"
-_DELETION: Final = "a deletion is never a tool's routine"
-_MAY_BE_OLDER: Final = "CloudTrail does not show the value, which may be older than the searched records"
-_NOT_CAUGHT_UP: Final = "CloudTrail does not show the value, and may still log another writer"
+_UNKNOWN_RESOURCE: Final = "CloudTrail does not show which resource another principal changed"
+_DELETION: Final = "a deletion never counts as routine automation"
+_MAY_BE_OLDER: Final = (
+    "CloudTrail does not show the value, which may have been set before the period that was searched"
+)
+_NOT_CAUGHT_UP: Final = "CloudTrail does not show the value, and may still log a write by another principal"
 
 
 class PropertyWrite(NamedTuple):

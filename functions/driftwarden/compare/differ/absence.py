@@ -70,7 +70,7 @@ def _is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext,
     return False
 
 
-@trace_rule("The read does not cover this property.", Verdict.NOT_CHECKED)
+@trace_rule("Driftwarden does not read this property.", Verdict.NOT_CHECKED)
 def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
     # A captured value shows that AWS returns the field, even if the schema lacks it.
     return prop.is_unread or (prop.is_unknown_field and not comparator.baseline_read_from_aws)
@@ -87,7 +87,9 @@ def _may_be_omitted(prop: PropertyContext) -> bool:
     return (prop.create_only or prop.deprecated) and not proves_removal
 
 
-@trace_rule("AWS ignores this property together with the template's other ones.", Verdict.NOT_CHECKED)
+@trace_rule(
+    "AWS ignores this property when it is combined with the template's other properties.", Verdict.NOT_CHECKED
+)
 def _is_ignored(comparator: ValueComparator, prop: PropertyContext) -> bool:
     is_ignored = prop.spec.ignored_if
     return is_ignored is not None and is_ignored(comparator.record.properties)

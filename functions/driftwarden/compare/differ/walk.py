@@ -393,7 +393,9 @@ def _get_live_key(prop: PropertyContext, expected_key: str, actual: Properties) 
     return prop.get_schema_name(expected_key)
 
 
-@trace_rule("The field is newer than the snapshot or capture, so AWS may have added it.", Verdict.NOT_CHECKED)
+@trace_rule(
+    "The field is newer than the recorded expected values, so AWS may have added it.", Verdict.NOT_CHECKED
+)
 def _is_newer_than_baseline(
     prop: PropertyContext, parent: PropertyContext, record: ResourceState, template: TemplateView
 ) -> bool:

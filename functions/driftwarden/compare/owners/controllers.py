@@ -118,7 +118,7 @@ def _descend(value: ControlledValue, step: str, expected: Any) -> ControlledValu
 
 
 @trace_rule(
-    "A deploy, schedule, attachment or AWS maintenance feature of the stack sets this value.",
+    "A stack update, schedule, attachment or AWS maintenance feature of the stack sets this value.",
     covers_nested=False,
 )
 def _is_set_by_controller(_: PropertyContext, before: Any, after: Any) -> bool:

@@ -63,7 +63,7 @@ class PathDecision:
 
 
 _EQUAL_RULE: Final = "The live value equals the expected value."
-_UNKNOWN_RULE: Final = "All or part of the value is masked, withheld or an unresolved reference."
+_UNKNOWN_RULE: Final = "All or part of the value is masked, was not read, or is an unresolved reference."
 _decisions: ContextVar[list[PathDecision] | None] = ContextVar("decisions", default=None)
 
 

@@ -42,7 +42,9 @@ class CustomResources:
         )
         if not names:
             return ""
-        return f"custom resource {', '.join(names)} names {record.logical_id} and may have made this change"
+        return (
+            f"custom resource {', '.join(names)} refers to {record.logical_id} and may have made this change"
+        )
 
     @cached_property
     def _authors_by_target(self) -> dict[str, dict[str, ResourceState]]:

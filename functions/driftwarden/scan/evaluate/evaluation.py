@@ -57,8 +57,8 @@ from driftwarden.secrets.text.references import MASK
 
 _NOT_SELECTED = Suppression(kind=SuppressionKind.NOT_SELECTED, reason=NOT_SELECTED)
 _UNVERIFIED_NOTE = (
-    "the expected value is no longer known, so Driftwarden cannot verify the live one: if it is correct, "
-    "accept it"
+    "the expected value is no longer known, so Driftwarden cannot verify the live value. If the live value "
+    "is correct, accept the finding"
 )
 
 _PLACEHOLDER: Final = re.compile(r"\{([\w.]+)\}")
@@ -289,7 +289,7 @@ def describe_ownership(difference: Difference) -> str:
             owner = f"stack {difference.owner_stack}"
         return f"ownership could not be checked, so {owner} may declare it"
     if difference.owner_stack:
-        return f"stack {difference.owner_stack} declares it with another value; revert it there"
+        return f"stack {difference.owner_stack} declares it with another value, so revert it in that stack"
     return ""
 
 
@@ -378,7 +378,7 @@ def _iter_file_warnings(
         yield f"findings are ignored or rated by the rules in {rule_file}"
     uri = scanner.state.acceptances_uri
     if uri and SuppressionKind.ACCEPTANCE in kinds:
-        yield f"findings are hidden by the accepted values in {uri}"
+        yield (f"some findings are suppressed by the accepted values in {uri}")
 
 
 def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[str]:
@@ -390,4 +390,7 @@ def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[
                 names_by_reason.setdefault(item.is_foreign.reason, set()).add(result.record.logical_id)
     for reason in sorted(names_by_reason):
         names = ", ".join(sorted(names_by_reason[reason]))
-        yield f"ownership could not be checked for {names}. {reason}"
+        yield (
+            f"ownership could not be checked for {names}, so another stack may declare what is reported as "
+            f"drift. {reason}"
+        )

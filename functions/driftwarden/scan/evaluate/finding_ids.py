@@ -51,8 +51,9 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
         position = [item.id for item in siblings].index(text)
         if _list_identities(siblings)[position] is None:
             raise UsageError(
-                f"The id {text} selects nothing, because its masked entry cannot be told from others. "
-                f"Select the whole stack, or pass the path to --only: {format_location(finding)}"
+                f"The id {text} cannot be used, because the finding's path has a masked key and cannot be "
+                "told apart from similar findings. Select the whole stack, or pass the path to --only: "
+                f"{format_location(finding)}"
             )
         selected.append(finding)
     return selected

@@ -105,7 +105,7 @@ class IgnoreMatcher:
         self._log.record_matches([rule])
         if self._log.is_in_force(rule):
             self._log.warn(
-                f"{rule} does not apply to a {level} finding: its max_severity is {rule.max_severity}"
+                f"{rule} does not apply to a {level} finding, because its max_severity is {rule.max_severity}"
             )
 
     def _warn_if_overruled(self, candidate: RuleCandidate, covering: Sequence[IgnoreRule]) -> None:
@@ -114,7 +114,7 @@ class IgnoreMatcher:
             for rule in self._all_rules:
                 if rule.is_limited and candidate.is_addressed(rule) and matches_path(broad.path, rule.path):
                     location = f"{candidate.result.record.logical_id}:{format_path(rule.path)}"
-                    self._log.warn(f"{rule} has no effect on {location}: {broad} ignores every value")
+                    self._log.warn(f"{rule} has no effect on {location}, because {broad} ignores every value")
 
 
 def _choose_suppression(rules: Sequence[IgnoreRule], live: Any, level: SeverityLevel) -> Suppression:

@@ -28,7 +28,10 @@ _ADDED_CHILD_RULE = "ADD-CHILD"
 def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str:
     """Return why a rule can have no effect on a stack with these resources, or "" if it might."""
     if isinstance(rule, SeverityRule) and rule.rule and rule.rule not in list_rule_ids():
-        return f"there is no built-in rule {rule.rule}; copy its code from `driftwarden explain ID --verbose`"
+        return (
+            f"there is no built-in rule {rule.rule}. Copy the severity rule's code from `driftwarden "
+            "explain ID --verbose`"
+        )
     selected = [record for record in records if rule.matches_resource(record)]
     if not selected:
         is_unknown = _is_literal(rule.resource_type) and get_schema(rule.resource_type) is None
@@ -48,7 +51,7 @@ def find_rule_problem(rule: FileRule, records: Collection[ResourceState]) -> str
         return ""  # It may be meant for the resources of another stack.
     problem = f"{min(types)} has no property {rule.path[0]}"
     if similar := find_similar(str(rule.path[0]), names):
-        problem += f"; did you mean {similar[0]}?"
+        problem += f". Did you mean {similar[0]}?"
     return problem
 
 
@@ -107,10 +110,10 @@ def _find_element_problem(type_name: str, path: PropertyPath) -> str:
     """Explain a path such as `Tags[0]` or `Tags.app.example.com` that selects no element, or return ""."""
     prop = get_property(type_name, path[:1])
     if path[1:] and has_unordered_elements(prop) and isinstance(path[1], int):
-        return f"the elements of {path[0]} have keys, not positions; copy the path from `driftwarden explain`"
+        return f"the elements of {path[0]} have keys, not positions. Copy the path from `driftwarden explain`"
     if path[2:] and has_pairs(prop) and not any(matches_segment(path[2], name) for name in _PAIR_FIELDS):
         key = ".".join(map(str, path[1:]))
-        return f"quote a key that contains dots: {format_path((path[0], key))}"
+        return f"a key that contains dots must be quoted, as in {format_path((path[0], key))}"
     return ""
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from datetime import date
 from typing import TypeVar
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 
 _Rule = TypeVar("_Rule", bound=FileRule)
@@ -31,7 +32,7 @@ class RuleLog:
             self._usage.record(rule, matched=True)
             if not self.is_in_force(rule):
                 advice = rule.format_advice("renew or remove it")
-                self.warn(f"{rule} expired on {rule.expires} and no longer applies; {advice}")
+                self.warn(join_reasons([f"{rule} expired on {rule.expires} and no longer applies", advice]))
 
     def is_in_force(self, rule: FileRule) -> bool:
         """Return whether the rule has not expired."""

@@ -211,7 +211,8 @@ class RuleMatcher:
             location = f"{finding.logical_id}:{format_path(finding.path)}"
             roles = " or ".join(trusted)
             self._log.warn(
-                f"{location} is ignored only if role {roles} wrote it. Its author is {author.description}"
+                f"{location} is ignored only if role {roles} made the edit. The principal that made it is "
+                f"{author.description}"
             )
         return trusted.get(author.confirmed_role)
 

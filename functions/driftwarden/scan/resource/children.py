@@ -197,14 +197,16 @@ class _CollectionScan:
                 log, f"listing {collection.name} of {found.read.record.logical_id} failed", error
             )
             found.failures[collection.name] = ReadError(
-                f"unexpected response ({summary}); report a bug if this persists."
+                f"AWS returned an unexpected response ({summary}). Report a bug if this persists."
             )
 
     def _list_unmatched(self) -> _Unmatched:
         collection = self._collection
         listed = self._found.read.list_children(collection)
         if count := self._found.read.skipped_count:
-            reason = f"the oldest {count:,} were not read, because each needs a request"
+            reason = (
+                f"the oldest {count:,} child resources were not read, because each needs a separate request"
+            )
             self._found.gaps.append(Gap(path=(collection.name, "oldest"), reason=reason))
             self._found.abridged.add(collection.name)
 
@@ -264,7 +266,9 @@ class _CollectionScan:
         collection = self._collection
         count = len(unmatched.children)
         if collection.describe and count > _MAX_DESCRIBED:
-            self._add_unreturned_gap(f"the details of only {_MAX_DESCRIBED} of {count:,} additions were read")
+            self._add_unreturned_gap(
+                f"the details of only {_MAX_DESCRIBED} of {count:,} unmanaged child resources were read"
+            )
         entries = list(self._found.assign_paths(collection, unmatched.children))
         children = [child for _, child in entries]
         declarations = _find_possible_declarations(collection, children, self._found.read, self._context)
@@ -318,7 +322,9 @@ class _CollectionScan:
         )
 
     def _add_implied(self, children: list[Child], owner: ResourceState) -> None:
-        reason = f"AWS creates it for {owner.logical_id}, whose template does not describe it"
+        reason = (
+            f"AWS creates this child resource for {owner.logical_id}, whose template does not describe it"
+        )
         for path, _ in self._found.assign_paths(self._collection, children):
             self._found.gaps.append(Gap(path=path, reason=reason))
 

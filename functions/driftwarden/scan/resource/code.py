@@ -25,6 +25,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, get_error_code
 from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -43,7 +44,8 @@ from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
 CODE_HASH: Final = "CodeSha256"
 _SKIPPED_REASON: Final = (
-    "CloudFormation adds a file of this name, so only a deployment notices later changes to it"
+    "CloudFormation adds a file of this name to the package, so later changes to that file are noticed "
+    "only with the snapshot of a scheduled scan"
 )
 _RULE: Final = "The deployed package is compared with the template's code, as CodeSha256."
 _MAX_SKIPPED: Final = 10
@@ -56,7 +58,7 @@ _DEPLOY_MARGIN: Final = timedelta(minutes=10)
 _CODE_PATH: Final = ("Code",)
 _LOCATION: Final = frozenset({"S3Bucket", "S3Key", "S3ObjectVersion", "ZipFile"})
 _MODIFIED_REASON: Final = (
-    "the function changed between its deploy and its first snapshot, so deploy its code again, or "
+    "the function changed between its stack update and its first snapshot, so deploy its code again, or "
 )
 
 
@@ -138,9 +140,11 @@ def _update_check(
         return check.model_copy(update={"live_hash": live})
 
     if has_unknown(code) or "{{resolve:" in str(code) or overlaps(_CODE_PATH, record.no_echo_leaves):
-        raise ValueUnavailable("its declaration contains a reference or an unknown value")
+        raise ValueUnavailable(
+            "the template's Code property contains a dynamic reference or an unknown value"
+        )
     if time.monotonic() > deadline:
-        raise ValueUnavailable("the time for downloads ran out", fixable=True)
+        raise ValueUnavailable("the scan ran out of time for downloading code", fixable=True)
     if "ZipFile" in code:
         return _check_inline(access, check, str(code["ZipFile"]), get_function())
 
@@ -151,7 +155,7 @@ def _update_check(
         # A deploy during the scan may have replaced the asset after it was hashed for another function.
         asset = scanner.asset_hashes.load(access, code, since=min(updated_at, started_at))
         if asset.sha256 != live and asset.written_at > updated_at:
-            raise ValueUnavailable("the asset was overwritten after the function was last updated")
+            raise ValueUnavailable("the code asset in S3 was overwritten after the function was last updated")
     return check.model_copy(update={"live_hash": live, "expected_hash": asset.sha256})
 
 
@@ -162,7 +166,7 @@ def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Map
     if function["Configuration"]["CodeSize"] <= MAX_INLINE_BYTES:
         url = function.get("Code", {}).get("Location", "")
         if not url.startswith("http"):
-            raise ValueUnavailable("Lambda returned no link to the package")
+            raise ValueUnavailable("Lambda returned no download link for the function's package")
         match = match_inline_code(download_package(access, url, live), text)
 
     if match and check.files_hash in ("", match.files_hash):
@@ -208,7 +212,10 @@ def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceSc
 
 def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_watched: bool) -> Gap:
     """No setting can open a vendor's bucket, so a denial is accepted if a snapshot watches the code."""
-    reason = f"compared only with the snapshot of an earlier scan, if any, because {_describe_gap(error)}"
+    reason = (
+        "the code was compared only with the snapshot of an earlier scan, if any, because "
+        f"{_describe_gap(error)}"
+    )
     fault = find_fault(error, "the download of code")
     if not _is_denied_asset(error):
         return Gap(path=_CODE_PATH, reason=reason, fixable=_can_retry(error), fault=fault)
@@ -218,7 +225,7 @@ def _build_gap(error: Exception, record: ResourceState, check: CodeCheck, *, is_
         advice = _MODIFIED_REASON + advice
     return Gap(
         path=_CODE_PATH,
-        reason=f"{reason}; {advice}",
+        reason=join_reasons([reason, advice]),
         fixable=check.was_modified or not is_watched,
         fault=fault,
     )

@@ -33,7 +33,7 @@ def describe_omitted_reads(resource_types: Iterable[str]) -> str:
         names += [f"{name} of {short_name}" for name in list_costly_reads(resource_type)]
     if not names:
         return ""
-    return f"Not read, to save requests: {', '.join(names)}."
+    return f"To save API requests, these were not read: {', '.join(names)}."
 
 
 def complete_abridged_reads(

@@ -34,8 +34,9 @@ from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 
 UNCERTAIN_LOCATION: Final = (
-    "it is located through an output of a stack that was updated since, and no matching resource is there; "
-    "either the resource or the output changed, so check it and deploy a change to it"
+    "the resource is located through an output of another stack that has since been updated, and no "
+    "matching resource was found there. Either the resource or the output changed. Check the resource, and "
+    "deploy a change to it"
 )
 
 

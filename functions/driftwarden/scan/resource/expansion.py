@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState, UnknownValue
@@ -85,9 +86,11 @@ class _Expander:
     def read_text(self) -> str:
         location = self.record.properties[self.document_property]
         if is_hidden(location):
-            raise ValueUnavailable("it contains a reference, a secret or an unknown value")
+            raise ValueUnavailable(
+                "the document's S3 location contains a reference, a secret or an unknown value"
+            )
         if self._download is None:
-            raise ValueUnavailable("this command does not read S3")
+            raise ValueUnavailable("this command does not read documents from S3")
         text = self._download(parse_s3_location(location))
         _reject_placeholders(text)
         return text
@@ -106,7 +109,7 @@ class _Expander:
         except TemplateError as error:
             raise ValueUnavailable(f"the document {error.problem}") from error
         if not isinstance(document, Mapping):
-            raise ValueUnavailable("it is masked, unknown, or not a JSON or YAML object")
+            raise ValueUnavailable("the document is masked, unknown, or not a JSON or YAML object")
         if not is_inline:
             _reject_placeholders(repr(document))  # An escape sequence can hide one in the text.
         return document
@@ -156,12 +159,12 @@ class _Expander:
         except ValueUnavailable as error:
             reason = str(error)
             if self._unknown:
-                reason += f"; {self._unknown[0].reason}"
+                reason = join_reasons([reason, self._unknown[0].reason])
             is_fixable = error.fixable or any(value.fixable for value in self._unknown)
             fault = error.fault
 
         self.gaps = [Gap(path=(self.document_property,), reason=reason, fixable=is_fixable, fault=fault)]
-        cause = f"it depends on {self.document_property}"
+        cause = f"the value depends on {self.document_property}"
         for name in (*expansion.children, *expansion.collections):
             self.add_gap((name,), cause)
         undeclared = (name for name in expansion.targets if name not in self.record.properties)

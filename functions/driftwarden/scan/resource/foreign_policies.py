@@ -46,8 +46,8 @@ def check_foreign_policies(
             if isinstance(error, ClientError):
                 log_failure(f"iam:{error.operation_name}", error)
             reason = (
-                f"the document of another stack's policy was not read ({format_aws_error(error)}); "
-                "that needs iam:GetPolicy and iam:GetPolicyVersion"
+                f"the document of another stack's policy was not read ({format_aws_error(error)}). Reading "
+                "it needs iam:GetPolicy and iam:GetPolicyVersion"
             )
             checked.append(item)
             gaps.append(Gap(path=item.path, reason=reason, fixable=True, fault=find_fault(error, "iam")))

@@ -20,7 +20,9 @@ from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.scan.resource.expected import ExpectedState
 from driftwarden.scan.resource.result import ResourceScanResult
 
-_RULE: Final = "AWS has not applied the deploy yet. The pending value is the expected one."
+_RULE: Final = (
+    "AWS has not applied the stack update yet. The value that AWS will apply is the expected value."
+)
 
 
 def apply_pending_values(result: ResourceScanResult) -> dict[str, Any]:

@@ -169,7 +169,7 @@ class ResourceScanResult:
 def describe_internal_error(record: ResourceState, error: Exception) -> ResourceScanResult:
     """Log a bug, and return its resource as not compared, so that the stack's other findings still alert."""
     summary = log_internal_error(log, f"comparing {record.logical_id} ({record.resource_type}) failed", error)
-    reason = f"the comparison failed with an internal error ({summary}); report a bug if this persists"
+    reason = f"the comparison failed with an internal error ({summary}). Report a bug if this persists"
     return build_uncompared_result(record, NotComparedCause.READ_FAILED, reason)
 
 

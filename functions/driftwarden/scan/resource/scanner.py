@@ -174,7 +174,10 @@ class ResourceScanner:
 
     def _scan(self, record: ResourceState, prefetched: PrefetchedResponses | None) -> ResourceScanResult:
         if record.baseline_refused:
-            reason = f"cdkd imported it without a capture; to record one, {DEPLOY_CHANGE}"
+            reason = (
+                "cdkd imported the resource without recording its live values, so there is nothing to "
+                f"compare with. To record them, {DEPLOY_CHANGE}"
+            )
             return build_uncompared_result(record, NotComparedCause.BASELINE_REFUSED, reason)
         resolved = resolve_baseline(record, self.state, self.resolver, live=NOT_READ_YET)
         if error := record.id_error:

@@ -69,5 +69,5 @@ def find_held_data(
     """
     lost = describe_data_losses(iter_changes(record, [name], desired, live))
     if lost and parse_number(removed) is None:
-        return f"it holds data: {lost[0]}"
+        return f"the property holds data: {lost[0]}"
     return ""

@@ -19,7 +19,8 @@ from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
 
 UNREAD_SECRETS_WARNING: Final = (
-    "a NoEcho value or a stack event could not be read, so changed texts that could hold a secret are masked"
+    "a NoEcho value or a stack event could not be read, so changed text values that could contain a secret "
+    "are masked"
 )
 
 

@@ -17,8 +17,8 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.by_path.aliases import get_aliases
 
-UNSETTLED_REASON: Final = "a failed deploy may have changed it"
-_ADVICE: Final = "deploy again, or run `driftwarden drift` with --revert"
+UNSETTLED_REASON: Final = "a failed stack update may have changed this value"
+_ADVICE: Final = "Deploy the stack again, or run `driftwarden drift` with --revert"
 
 
 def find_unsettled(record: ResourceState, path: PropertyPath) -> set[str]:
@@ -46,7 +46,7 @@ def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceSc
     if not paths:
         return result
     gaps = [gap for gap in result.resource.gaps if gap.path not in paths]
-    gaps += (Gap(path=path, reason=f"{UNSETTLED_REASON}; {_ADVICE}", fixable=True) for path in paths)
+    gaps += (Gap(path=path, reason=(f"{UNSETTLED_REASON}. {_ADVICE}"), fixable=True) for path in paths)
     kept = tuple(item for item in result.differences if item not in uncertain)
     return replace(result, differences=kept, resource=replace(result.resource, gaps=tuple(gaps)))
 

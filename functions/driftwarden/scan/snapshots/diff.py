@@ -361,7 +361,7 @@ def _build_next_snapshot(
 
 def _to_decision(origin: RecordedOrigin) -> PathDecision:
     verdict = Verdict.ADOPTED if origin.is_adopted else Verdict.DIFFERS
-    reason = f"{origin.reason} The scan of {format_time(origin.at)} decided that."
+    reason = f"{origin.reason} This was decided by the scan of {format_time(origin.at)}."
     return PathDecision(origin.path, verdict, reason)
 
 

@@ -34,9 +34,9 @@ from driftwarden.storage.keys import build_snapshot_backup_key, build_snapshot_k
 from driftwarden.storage.s3 import AWS_ERRORS, ReportBucket
 
 NOT_CHECKED = (
-    "Without a snapshot, as in a first scan, most common edits of properties that the template omits are "
-    "found, fewer rare ones, and no changed secret. `driftwarden explain STACK RESOURCE` lists the values "
-    "that were not checked."
+    "Without a snapshot, as in a first scan, Driftwarden finds most common edits of properties that the "
+    "template omits, but fewer of the rare edits, and no changed secret. `driftwarden explain STACK "
+    "RESOURCE` lists the values that were not checked."
 )
 
 
@@ -99,7 +99,7 @@ class SnapshotReader:
             snapshot: StackSnapshot | None = self._parsed.parse_snapshot(body or b"")
         except InvalidObjectError as error:
             if error.is_newer:
-                self.warn(f"{uri} {error}. Nothing is removed from stack {name}.")
+                self.warn(f"{uri} {error}. A revert therefore removes nothing from stack {name}.")
                 self.warn(NOT_CHECKED)
                 blocker = f"the stack's snapshot {error}"
                 hashes.mask_unchecked(results)
@@ -123,7 +123,7 @@ class SnapshotReader:
 
         if snapshot is None:
             results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)
-            self.warn(f"no snapshot of stack {name}: {uri} {problem}.")
+            self.warn(f"there is no snapshot of stack {name} to compare with: {uri} {problem}.")
             self.warn(NOT_CHECKED)
         else:
             events = None
@@ -150,7 +150,7 @@ class SnapshotReader:
         except AWS_ERRORS as error:
             self.warn(
                 f"secret values were not compared with the snapshot of stack {stack.name} "
-                f"({format_aws_error(error)}), so changed texts may be masked. Allow kms:Decrypt on the "
-                "deployment's key."
+                f"({format_aws_error(error)}), so changed text values may be masked. Allow kms:Decrypt on "
+                "the KMS key of the Driftwarden deployment."
             )
             return None

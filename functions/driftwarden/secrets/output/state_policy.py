@@ -39,19 +39,28 @@ def check_state_write(
     """
     if overlaps(_normalize_path(path), find_secret_paths(record)):
         return (
-            "the state has a secret reference or a mask at this path; use --revert, or change the "
+            "the state has a secret reference or a mask at this path. Use --revert, or change the "
             "reference in the template and deploy"
         )
     if redactor.redact_path(path) != path:
-        return "a key in the path contains a secret; put a reference into the template and deploy"
+        return (
+            "a key in the path contains a secret, which must not be written to the state. Put a dynamic "
+            "reference into the template and deploy"
+        )
     if value is ABSENT:
         return ""
 
     if _has_new_placeholder(path, value, current):
-        return "the value in AWS looks like a mask or a reference; use --revert"
+        return (
+            "the value in AWS looks like a mask or a reference, so it cannot be written to the state. Use "
+            "--revert"
+        )
     masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
     if masked != value or redactor.redact(value) != value:
-        return "the value in AWS may be a secret; put a reference into the template and deploy"
+        return (
+            "the value in AWS may be a secret, which must not be written to the state. Put a dynamic "
+            "reference into the template and deploy"
+        )
     return ""
 
 

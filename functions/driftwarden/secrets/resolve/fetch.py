@@ -225,8 +225,10 @@ def _fetch_one(clients: Clients, location: SecretLocation) -> Resolution:
         return _describe_failure(location, error)
     except BotoCoreError as error:
         return UnresolvedReference(
-            reason=f"could not be read in {location.region} ({type(error).__name__}): check network and "
-            "credentials, then scan again",
+            reason=(
+                f"could not be read in {location.region} ({type(error).__name__}). Check the network and "
+                "credentials, then scan again"
+            ),
             fault=find_fault(error, location.service),
         )
 
@@ -256,7 +258,7 @@ def _get_secret(client: Any, location: SecretLocation) -> Resolution:
 
     response = client.get_secret_value(**request)
     if "SecretString" not in response:
-        return UnresolvedReference(reason="refers to a binary secret: store it as a SecretString")
+        return UnresolvedReference(reason=("refers to a binary secret. Store the secret as a SecretString"))
     return ResolvedReference(text=response["SecretString"])
 
 
@@ -268,7 +270,7 @@ def _get_parameter(client: Any, location: SecretLocation) -> Resolution:
 
 def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
     if "Value" not in parameter:
-        return UnresolvedReference(reason="returned no value: scan again")
+        return UnresolvedReference(reason=("returned no value. Scan again"))
     return ResolvedReference(
         text=parameter["Value"],
         secret=parameter.get("Type") == "SecureString",
@@ -290,8 +292,8 @@ def _describe_error(location: SecretLocation, code: str, message: str) -> str:
         advice = describe_other_policy(message) or join_advice(grant, _advise(location, message))
         return f"was denied {detail}: {advice}"
     if code in _NOT_FOUND_CODES:
-        return f"refers to a {kind} or version that does not exist {detail}: restore it or fix the reference"
-    return f"could not be read {detail}: scan again, or check {action} on the {kind}"
+        return f"refers to a {kind} or version that does not exist {detail}. Restore it or fix the reference"
+    return f"could not be read {detail}. Scan again, or check that {action} is allowed on the {kind}"
 
 
 def _advise(location: SecretLocation, message: str) -> str:

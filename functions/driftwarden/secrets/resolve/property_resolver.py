@@ -154,7 +154,9 @@ class PropertyResolver:
             return
         name = str(path[0])
         if name in self._substituted.documents:
-            self.unwritable[name] = f"{name} needs a value that the state does not contain; {RESTORE_BY_HAND}"
+            self.unwritable[name] = (
+                f"{name} needs a value that the state does not contain. Instead, {RESTORE_BY_HAND}"
+            )
 
     def _lacks_substitution(self, raw: str, path: PropertyPath) -> bool:
         """Return whether the text uses a substitution with no recorded value."""

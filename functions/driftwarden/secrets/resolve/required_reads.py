@@ -84,8 +84,10 @@ def locate_secret(reference: DynamicReference, state: StackState) -> SecretLocat
     if not reference.resolvable:
         return UnresolvedReference(
             cause=NotComparedCause.UNRESOLVED_TOKEN,
-            reason=f"{escape_controls(reference.text)} is never resolved by Driftwarden: use "
-            "a secretsmanager or ssm reference to have it compared. A revert keeps the live value",
+            reason=(
+                f"{escape_controls(reference.text)} is never resolved by Driftwarden. To have the value "
+                "compared, use a secretsmanager or ssm reference. A revert keeps the live value"
+            ),
         )
     region = get_reference_region(reference, state)
     if isinstance(region, RegionProblem):

@@ -110,7 +110,7 @@ class LiveResolver:
     def resolve_token(self, token: str, state: StackState, resolved_at: datetime | None = None) -> Resolution:
         """Resolve any token. A value that changed after the deploy time `resolved_at` is unresolved."""
         if not REFERENCE_PATTERN.fullmatch(token):
-            return UnresolvedReference(reason="its name is not valid")
+            return UnresolvedReference(reason=("the name in the dynamic reference is not valid"))
         reference = parse_reference(token)
         self._start_fetches([reference], state)
         return self._await_resolution(reference, state, resolved_at)
@@ -211,11 +211,11 @@ def _select_value(reference: DynamicReference, fetched: ResolvedReference) -> Re
     if not isinstance(document, dict):
         return build_refusal(
             reference,
-            "selects a JSON key, but the secret is not a JSON object: fix the secret or the reference",
+            "selects a JSON key, but the secret is not a JSON object. Fix the secret or the reference",
         )
     if reference.json_key not in document:
         return build_refusal(
-            reference, "selects a JSON key that the secret does not have: fix the secret or the reference"
+            reference, "selects a JSON key that the secret does not have. Fix the secret or the reference"
         )
     return ResolvedReference(text=_stringify(document[reference.json_key]))
 

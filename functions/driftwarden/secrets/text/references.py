@@ -32,10 +32,10 @@ class RegionProblem(Enum):
     """The reason that a reference's region cannot be determined. The value follows the reference."""
 
     AMBIGUOUS = (
-        "is ambiguous because it has no region and this stack reads from other regions: "
-        "spell the reference as a full ARN"
+        "is ambiguous because it has no region and this stack reads from other regions. Use a full ARN in "
+        "the reference"
     )
-    MALFORMED = "contains an ARN without a valid region: fix the reference"
+    MALFORMED = "contains an ARN without a valid region. Fix the reference"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -90,7 +90,7 @@ def test_version_14_difference_in_an_unsettled_property_is_a_gap(account: Accoun
     )
     result = account.drift()
     assert result.status == 2
-    assert "DelaySeconds: a failed deploy may have changed it" in result.out
+    assert "DelaySeconds: a failed stack update may have changed this value" in result.out
 
     boto3.client("sqs").set_queue_attributes(QueueUrl=row["physicalId"], Attributes={"DelaySeconds": "5"})
     assert account.drift().status == 0

@@ -33,7 +33,7 @@ def test_outdated_value_is_not_compared(shop: WatchedCloudFormationStack, comman
     start_closing_the_port(shop)
     result = invoke_cli_without_capsys(*command.split(), *shop.options)
     assert result.status == status
-    assert "a deploy is running" in result.output
+    assert "a stack update is running" in result.output
     assert "critical" not in result.output.lower()
     assert "driftwarden accept" not in result.output
 
@@ -43,7 +43,7 @@ def test_without_a_snapshot_the_finding_stays(shop: WatchedCloudFormationStack, 
     start_closing_the_port(shop)
     output = invoke_cli_without_capsys(*command.split(), *shop.options).output
     assert "CRITICAL" in output
-    assert "may be caused by a deploy" in output
+    assert "may be caused by a stack update" in output
 
 
 def test_accept_says_that_its_scan_was_incomplete(shop: WatchedCloudFormationStack, tmp_path: Path) -> None:
@@ -52,7 +52,7 @@ def test_accept_says_that_its_scan_was_incomplete(shop: WatchedCloudFormationSta
     options = ("--reason", "intended", "--yes", "--ignore-file", str(tmp_path / "rules.toml"))
     result = invoke_cli_without_capsys("accept", "Shop", *options, *shop.options)
     assert "no open finding" in result.out
-    assert "a deploy is running" in result.err
+    assert "a stack update is running" in result.err
 
 
 def test_revert_does_not_call_the_stack_clean(shop: WatchedCloudFormationStack) -> None:

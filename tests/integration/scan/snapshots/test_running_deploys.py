@@ -28,7 +28,7 @@ def test_port_that_is_being_closed_is_a_gap_but_an_opened_port_alerts(
     start_update(account, bastion.declare(443))
     assert run_scanner() == []
     stored = account.read_bucket("reports")
-    assert ("found this value correct" in stored, "P-SG-ADMIN" in stored) == (True, False)
+    assert ("had no drift before the update" in stored, "P-SG-ADMIN" in stored) == (True, False)
     bastion.open(3389)
     (path,) = list_critical(run_scanner())
     assert "3389" in path

@@ -60,7 +60,7 @@ def test_sources_have_separate_storage_keys() -> None:
         ("IMPORT_ROLLBACK_COMPLETE", 1, "VisibilityTimeout"),
         ("REVIEW_IN_PROGRESS", 2, "nothing is deployed"),
         ("ROLLBACK_COMPLETE", 2, "nothing is deployed"),
-        ("UPDATE_COMPLETE_CLEANUP_IN_PROGRESS", 1, "may be caused by a deploy"),
+        ("UPDATE_COMPLETE_CLEANUP_IN_PROGRESS", 1, "may be caused by a stack update"),
         ("UPDATE_ROLLBACK_FAILED", 1, "may not match its template"),
         ("DELETE_COMPLETE", 1, "No stack matches Shop"),
     ],
@@ -98,7 +98,7 @@ def test_resource_in_progress_is_not_compared_at_all(account: Account) -> None:
         stack.set_status("UPDATE_IN_PROGRESS")
         stack.rows[logical_id]["ResourceStatus"] = "UPDATE_IN_PROGRESS"
     text = account.run("drift", "Shop").out
-    assert (text.count("scan again after the deploy"), "PARTIALLY" in text) == (1, False)
+    assert (text.count("scan again after the stack update"), "PARTIALLY" in text) == (1, False)
 
 
 def test_malformed_template_fails_only_its_stack(account: Account) -> None:

@@ -213,7 +213,7 @@ def test_changed_output_proves_no_deletion_or_edit(account: Account, *, has_name
         events.put_rule(Name="orders", EventBusName="green", EventPattern='{"source": ["other"]}')
     report = account.scan()
     assert report.findings == ()
-    assert "a stack that was updated since" in report.resources[0].reason
+    assert "another stack that has since been updated" in report.resources[0].reason
 
 
 def test_policy_is_not_written_to_the_role_that_an_output_names_now(account: Account) -> None:
@@ -269,7 +269,7 @@ def test_keep_leaves_the_reference_in_the_template(account: Account, shop: FakeS
     file.write_text(json.dumps(shop.template, indent=2))
     command = ("keep", "Shop", "--template", str(file))
     account.set_timeout(5)
-    assert "A literal would replace Fn::GetStackOutput" in account.run(*command).out
+    assert "A hard-coded value would replace Fn::GetStackOutput" in account.run(*command).out
     account.set_timeout(30)
     deploy_base(account, "30")
     account.sqs.set_queue_attributes(QueueUrl=account.url, Attributes={"DelaySeconds": "9"})

@@ -322,8 +322,8 @@ class TestLookup:
     @pytest.mark.parametrize(
         ("error", "advice"),
         [
-            (build_client_error("ThrottlingException", "LookupEvents"), "try again later"),
-            (DENIED, "allow cloudtrail:LookupEvents"),
+            (build_client_error("ThrottlingException", "LookupEvents"), "Try again later"),
+            (DENIED, "Allow cloudtrail:LookupEvents"),
             (EndpointConnectionError(endpoint_url="https://cloudtrail"), "EndpointConnectionError"),
         ],
     )
@@ -349,7 +349,7 @@ class TestSeveralFindings:
 
     def test_error_ends_the_search(self) -> None:
         trail = FakeCloudTrail(ReadOnly=[DENIED])
-        assert all("allow cloudtrail:LookupEvents" in author.doubt for author in self.look_up(trail, 2))
+        assert all("Allow cloudtrail:LookupEvents" in author.doubt for author in self.look_up(trail, 2))
         assert len(trail.requests) == 1
 
     def test_number_of_requests_is_limited(self) -> None:

@@ -266,7 +266,7 @@ def test_incomplete_history_confirms_nothing() -> None:
 
 def test_failed_lookup_says_why_and_is_repeated() -> None:
     author = look_up(CODE, FakeCloudTrail(ReadOnly=[DENIED]))
-    assert "allow cloudtrail:LookupEvents" in author.description
+    assert "Allow cloudtrail:LookupEvents" in author.description
     assert look_up_again(CODE, author, FakeCloudTrail(sign(UPLOAD))).confirmed_role == "Release"
 
 

@@ -258,7 +258,7 @@ def test_rule_neither_prints_nor_tests_a_secret() -> None:
 @pytest.mark.parametrize(
     ("rules", "message"),
     [
-        (ignore("Tagz.a"), "no property Tagz; did you mean Tags?"),
+        (ignore("Tagz.a"), "no property Tagz. Did you mean Tags?"),
         (ignore("Tags[0]"), "keys, not positions"),
         (ignore("Tags.a.sh/b"), 'Tags."a.sh/b"'),
         (ignore("Tags.a", "type = 'AWS::SQS::Queues'"), "not a known resource type"),

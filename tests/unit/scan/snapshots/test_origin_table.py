@@ -261,9 +261,9 @@ def test_edit_in_a_failed_stack_stays_open_after_the_repair(
 @pytest.mark.parametrize(
     ("name", "reason"),
     [
-        ("omitted", "CacheBehaviorSettings.DefaultTTL: adopted. A deploy changed this property"),
-        ("hidden", ": adopted. A deploy updated the resource"),
-        ("omitted, critical", "AccessRules.GetObject: drift. A deploy changed this property, but"),
+        ("omitted", "CacheBehaviorSettings.DefaultTTL: adopted. A stack update changed this property"),
+        ("hidden", ": adopted. A stack update changed the resource"),
+        ("omitted, critical", "AccessRules.GetObject: drift. A stack update changed this property, but"),
     ],
 )
 def test_explain_prints_the_reason_after_later_scans_and_deploys(

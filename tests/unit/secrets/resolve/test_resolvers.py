@@ -311,7 +311,7 @@ def test_versioned_references_are_not_batched(make_state: MakeState) -> None:
     [
         (build_error("AccessDeniedException"), "secretsmanager:GetSecretValue"),
         (build_error("AccessDeniedException"), "kms:Decrypt"),
-        (build_error("ThrottlingException"), "scan again"),
+        (build_error("ThrottlingException"), "Scan again"),
         (build_error("InvalidRequestException"), "InvalidRequestException"),
         (EndpointConnectionError(endpoint_url="https://x"), "EndpointConnectionError"),
     ],

@@ -40,8 +40,8 @@ from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.text.references import MASK
 
 _UNCERTAIN: Final = (
-    "the failed operation may explain a difference, and no readable stack event shows what it deployed; "
-    "repair the stack"
+    "the failed stack operation may explain a difference, and no readable stack event shows what it "
+    "deployed. Repair the stack, so that it can be compared again"
 )
 
 

@@ -30,7 +30,9 @@ from driftwarden.scan.snapshots.values.correct_values import (
 from driftwarden.scan.snapshots.values.deploy_snapshots import identify_resource
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
-_REASON: Final = "a deploy is running, and the last scan before it found this value correct"
+_REASON: Final = (
+    "a stack update is running and may not have reached this value, which had no drift before the update"
+)
 
 
 def mark_outdated_values(

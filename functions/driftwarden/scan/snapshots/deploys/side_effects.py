@@ -85,7 +85,12 @@ class SideEffectChecker:
             if self._writers.has_other_writer(resource, changes, effects, window):
                 return None
         except (EventHistoryError, PublishError) as error:
-            log.warning("Possible side effects on %s count as drift: %s", resource.logical_id, error)
+            log.warning(
+                "Changes to %s count as drift, because CloudTrail could not confirm that a stack update "
+                "made them: %s",
+                resource.logical_id,
+                error,
+            )
             return None
 
         recorded = tuple(record_open_finding(change.path, change, encoder) for change in changes)

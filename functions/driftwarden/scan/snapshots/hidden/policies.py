@@ -40,7 +40,7 @@ from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
 _DEPLOYING: Final = "deploying"
-_REASON: Final = "its secret or unknown parts were compared only with an earlier read"
+_REASON: Final = "the policy's secret or unknown parts were compared only with an earlier scan"
 
 
 def check_hidden_policies(

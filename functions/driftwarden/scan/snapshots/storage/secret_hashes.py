@@ -94,7 +94,10 @@ class SecretHashes:
             for ref in list_relatives(state):
                 self._load_relative(StackId.from_ref(ref, self._scanner.access.clients.account_id))
         except (PublishError, StateError, *AWS_ERRORS) as error:
-            log.warning("The secret hashes of related stacks were not read, so more is masked: %s", error)
+            log.warning(
+                "The secret hashes of parent or nested stacks were not read, so more values are masked: %s",
+                error,
+            )
             self._has_unread_hashes = True
         if not self._has_unchecked_secrets:
             self._redactor.searched_holders.add(holder)

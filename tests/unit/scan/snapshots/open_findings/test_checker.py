@@ -190,7 +190,7 @@ class TestDecisions:
     def test_masked_path_ends_when_its_entry_is_reported_under_another(self) -> None:
         scan = Scan({"Map": UNKNOWN}, {"Map": {"b": 1}}).report(Difference(path=("Map", "b"), live=1))
         seen = Observation(hash=hash_live_value(HASHER, scan.record, ("Map", "b"), 1))
-        assert "another id" in decide(scan, build_finding("Map.***", 1, seen=seen))[0].note
+        assert "another finding id" in decide(scan, build_finding("Map.***", 1, seen=seen))[0].note
 
     def test_finding_of_a_policys_copy_ends_with_its_target(self) -> None:
         scan = Scan(make_record("IAM::Policy", {"Roles": ["a"]}), {"Roles": ["a"]})

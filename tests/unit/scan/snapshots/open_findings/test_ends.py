@@ -135,4 +135,4 @@ def test_masked_path_that_is_reported_under_another_id_says_so(
     case = build_case({}, is_changed=False, path=path)
     reported = (Difference(path=case.live.path, suppression=suppression),)
     case = replace(case, result=replace(case.result, differences=reported))
-    assert ("another id" in describe_closure(case, []).note) is is_renumbered
+    assert ("another finding id" in describe_closure(case, []).note) is is_renumbered

@@ -182,11 +182,11 @@ def test_open_finding_is_not_adopted_as_a_new_field() -> None:
     assert queue.scan({"Tier": "gold"}) == ["Tier"]
     queue.critical_rules = []
     assert queue.scan() == queue.scan() == ["Tier"]
-    assert "does not explain an open finding" in list_reasons(queue)[0]
+    assert "already has an open finding" in list_reasons(queue)[0]
 
 
 def test_critical_field_whose_value_aws_can_choose_is_reported_if_it_appears() -> None:
     database = create("RDS::DBInstance", {}, {})
     database.scan()
     assert database.scan({"PubliclyAccessible": True}) == database.scan() == ["PubliclyAccessible"]
-    assert "does not explain" in list_reasons(database)[0]
+    assert "counts as an edit" in list_reasons(database)[0]
