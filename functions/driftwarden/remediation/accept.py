@@ -1,7 +1,11 @@
-"""Accept findings. `drift --accept` also writes their live values to cdkd's state.
+"""Accept findings: record that a drifted value is intended, so that it is no longer reported as drift.
 
-An acceptance suppresses a finding while it has one value. A `BaselineUpdate` also changes the value that cdkd
-expects. A property is unsettled if a failed deploy may have changed it.
+For example, Alice raises a queue's `DelaySeconds` from 1 to 9 on purpose and accepts the finding. The
+acceptance suppresses the finding while the value is 9. If the value later becomes 20, that is drift again.
+
+For a cdkd stack, `drift --accept` also writes the live value to cdkd's state (a `BaselineUpdate`), so that
+cdkd expects it too. cdkd flags a property as "unsettled" if a failed stack update may have changed it, and
+accepting the property's differences clears that flag.
 """
 
 from __future__ import annotations
@@ -41,12 +45,14 @@ from driftwarden.state.source import StackSource
 
 
 class AcceptedValue(NamedTuple):
-    """A finding, with what its acceptance records.
+    """A finding to accept, with the data that limits its acceptance to this value, template and stack.
 
     Attributes:
-        value_hash: The keyed hash of its live value, if it has one.
-        declaration_hash: Of what the template declares at its path. The acceptance ends when it changes.
-        stack_arn: Of its stack. A later stack of the same name does not inherit the acceptance.
+        value_hash: The keyed hash of the live value, or "" if there is none.
+        declaration_hash: The hash of what the template declares at the finding's path. The acceptance stops
+            applying when that declaration changes.
+        stack_arn: The ARN of the stack, so that a later stack of the same name does not inherit the
+            acceptance.
     """
 
     finding: Finding
@@ -56,7 +62,7 @@ class AcceptedValue(NamedTuple):
 
     @classmethod
     def from_scan(cls, state: StackState, finding: Finding) -> AcceptedValue:
-        """Describe a finding from a scan of `state`."""
+        """Build the value to accept for a finding from a scan of the stack that `state` describes."""
         declaration_hash = hash_scope(state.records[finding.logical_id], finding.path)
         return cls(finding, finding.value_hash, declaration_hash, state.origin.stack_arn)
 
@@ -66,10 +72,11 @@ class ResourceAcceptance:
     """The findings to accept in one resource.
 
     Attributes:
-        updates: The values of those findings that cdkd's state can store.
-        replan: Reads the resource again and returns the updates that apply now.
+        updates: The live values to write to cdkd's state, for the findings that the state can store.
+        replan: Reads the resource again, and returns what would be accepted now.
         refused: Findings that cannot be accepted, each with the reason.
-        settled: The unsettled properties whose differences the updates cover.
+        settled: The properties that cdkd flagged as possibly changed by a failed stack update, and whose
+            differences `updates` cover. Their flag is cleared.
     """
 
     logical_id: str
@@ -82,13 +89,17 @@ class ResourceAcceptance:
 
     @property
     def is_current(self) -> bool:
-        """Whether AWS still has the values that would be written."""
+        """Whether AWS still has the values in `updates`. If there are any, this reads the resource again."""
         return not self.updates or self.replan().updates == self.updates
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AcceptPlan:
-    """The findings to accept in one stack. `deleted` resources stay in the state."""
+    """The findings to accept in one stack.
+
+    `deleted` has the findings of deleted resources. They cannot be accepted, and the resources stay in the
+    stack's state.
+    """
 
     state: StackState = field(repr=False)
     acceptances: tuple[ResourceAcceptance, ...]
@@ -104,7 +115,7 @@ class AcceptPlan:
 
     @property
     def state_count(self) -> int:
-        """The number of those findings whose values are meant for cdkd's state."""
+        """The number of accepted values to write to cdkd's state too. 0 if the acceptances expire."""
         if self.expires:
             return 0
         records = self.state.records
@@ -213,7 +224,7 @@ def store_acceptances(
 
 
 def build_entry(finding: Finding, value_hash: str, declaration_hash: str, **fields: Any) -> AcceptanceEntry:
-    """Return the acceptance of a finding's redacted value, dated now.
+    """Return the record to store for an accepted finding, with its redacted value and the current time.
 
     Args:
         finding: The finding to accept.
@@ -235,7 +246,11 @@ def build_entry(finding: Finding, value_hash: str, declaration_hash: str, **fiel
 
 
 def find_refusal(finding: Finding, value_hash: str) -> str:
-    """Return why a finding with this hash of its live value cannot be accepted, or ""."""
+    """Return why a finding cannot be accepted, or "" if it can.
+
+    A deleted resource cannot be accepted. A masked value can be recognized later only by `value_hash`, its
+    keyed hash. So it is refused if that hash is "", or if the value has changed since the last scan.
+    """
     if not finding.path:
         return "its resource was deleted. Remove the resource from the template"
     if finding.is_masked and not value_hash:
@@ -269,7 +284,8 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
             "written. Run the command again."
         )
     if state.acceptances_error:
-        # Adding nothing raises if the stored acceptances may not be replaced, before the state changes.
+        # This empty write raises if the stored acceptances may not be replaced. Fail now, before cdkd's
+        # state is changed.
         store.control.add_acceptances(ref, "", {})
     store.check_writable(ref, state.origin.etag)
     update = partial(_apply_updates, records=state.records, plan=plan)
@@ -277,7 +293,11 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
 
 
 def is_acceptable(finding: Finding, settings: ScanSettings) -> bool:
-    """Return whether `--accept` covers a finding. Additions and snapshot changes need no option."""
+    """Return whether `--accept` applies to a finding.
+
+    It applies to the same findings as a revert (`is_requested`). Unless they are suppressed, it also applies
+    to added children and to changes from the snapshot, even if the options do not count them as drift.
+    """
     is_unrecorded = finding.kind is Kind.ADDITION or finding.expected_from is ExpectedFrom.SNAPSHOT
     return is_requested(finding, settings) or (is_unrecorded and not finding.suppression)
 
@@ -316,7 +336,7 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
 def _apply_updates(
     original: Mapping[str, Any], records: Mapping[str, ResourceState], plan: AcceptPlan
 ) -> dict[str, Any]:
-    """Return cdkd's state with the accepted values, whose properties are no longer marked as unsettled."""
+    """Return cdkd's state with the accepted values, and without the "unsettled" flag on their properties."""
     document = clear_unsettled(original, {item.logical_id: item.settled for item in plan.acceptances})
     for resource in plan.acceptances:
         update_baseline(document, resource.logical_id, records[resource.logical_id], resource.updates)

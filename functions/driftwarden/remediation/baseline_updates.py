@@ -1,6 +1,9 @@
-"""Work out where and how cdkd's `state.json` stores an accepted live value.
+"""Write accepted live values into cdkd's `state.json`, so that cdkd expects them too.
 
-An update changes the resource's baseline: `observedProperties`, or else the declared `properties`.
+For example, Alice accepts `DelaySeconds: 9` for a queue. Without this update, `cdkd drift` would go on
+comparing the queue with 1. The value goes into the resource's baseline, which is what cdkd compares with:
+`observedProperties` (what AWS returned after the last stack update), or else the declared `properties`.
+Secrets are never written, and neither are values that cdkd would not read back.
 """
 
 from __future__ import annotations
@@ -28,14 +31,20 @@ from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.output.state_policy import check_state_write
 
 _LAST_VERSION_WITH_EDITED_PROPERTIES: Final = 11
-"""Later releases of cdkd never accept into `properties`, because the next deploy would delete the value."""
+"""The last version of cdkd's state in which an accepted value may go into `properties`.
+
+Later releases of cdkd never write it there, because the next stack update would delete the value.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BaselineUpdate:
-    """One live value for cdkd's state. It may be secret, and ABSENT removes the key.
+    """One accepted live value to write into cdkd's state.
 
-    `order` is the live list of an element.
+    Attributes:
+        path: Where the value goes in the resource's properties.
+        value: The unredacted value, which may be a secret. ABSENT removes the key.
+        order: If the value is a list element, the whole live list, which determines where to insert it.
     """
 
     path: PropertyPath
@@ -46,7 +55,11 @@ class BaselineUpdate:
 def plan_update(
     result: ResourceScanResult, scanner: ResourceScanner, item: Difference
 ) -> BaselineUpdate | None:
-    """Return the update for a difference, or None if cdkd's state has no place for it, as for an addition."""
+    """Return the update that makes cdkd's state expect the live value of a difference.
+
+    Returns None if the stack is not cdkd's, or if the state has no place for the value, as for an added child
+    resource.
+    """
     is_in_state = item.revertible and item.kind is not Kind.ADDITION and not item.hides_values
     if scanner.state.ref.source is not SourceKind.CDKD or not is_in_state:
         return None
@@ -80,7 +93,7 @@ def _locate_update(
 
 
 def _find_storable_path(baseline: Mapping[str, Any], path: PropertyPath) -> PropertyPath:
-    """Return the part of a path that leads through the baseline's objects, in the baseline's spelling."""
+    """Return the longest prefix of `path` that the baseline can store, with the baseline's key casing."""
     keys = []
     value: Any = baseline
     for step in path:
@@ -117,7 +130,7 @@ def _drop_sibling_elements(resource: ResourceScanResult, scanner: ResourceScanne
 
 
 def find_state_refusal(record: ResourceState, baseline: ResolvedBaseline, update: BaselineUpdate) -> str:
-    """Return why a live value must not be stored in the state, or ""."""
+    """Return why a live value must not be stored in cdkd's state, such as that it may be a secret, or ""."""
     for write in _list_writes_to_check(record, update):
         recorded = get_nested_value(record.baseline, write.path)
         if reason := check_state_write(record, write.path, recorded, write.value, baseline.redactor):
@@ -143,7 +156,10 @@ def _list_writes_to_check(record: ResourceState, update: BaselineUpdate) -> list
 
 
 def can_update_baseline(record: ResourceState, version: int) -> bool:
-    """Return whether a state of this version can store a resource's accepted values."""
+    """Return whether a cdkd state of this schema version can store a resource's accepted values.
+
+    Newer versions store them only in `observedProperties`, so the resource must have that section.
+    """
     return record.cdkd_capture is not None or version <= _LAST_VERSION_WITH_EDITED_PROPERTIES
 
 
@@ -161,7 +177,7 @@ def update_baseline(
 
 
 def _get_stored_value(record: ResourceState, update: BaselineUpdate) -> Any:
-    """Return the value for `state.json`, or ABSENT if only the acceptance records it."""
+    """Return the value for `state.json`, or ABSENT if only the acceptance should record it."""
     parent = update.path[:-1]
     if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
         return ABSENT  # A list of only this element would lack the declared ones.
@@ -184,9 +200,10 @@ def _may_be_unread_by_cdkd(record: ResourceState, name: str) -> bool:
 
 
 def merge_removals(record: ResourceState, updates: list[BaselineUpdate]) -> Iterator[BaselineUpdate]:
-    """Turn updates that empty a property which cdkd never captures into updates of the property itself.
+    """Yield the updates, replacing those that together empty a property with updates of the whole property.
 
-    `update_baseline` then drops the property, instead of leaving an empty list or map in the state.
+    This applies only to properties that cdkd never records in `observedProperties`. `update_baseline` then
+    drops the property, instead of leaving an empty list or map in the state.
     """
     accepted = record.baseline
     for update in updates:

@@ -1,4 +1,10 @@
-"""Delete the children that were added to a resource, such as a subscription to a topic, one at a time."""
+"""Delete child resources that someone added outside the stack, and verify that they are gone.
+
+A child is not a property of its parent, so the parent's update cannot remove it. For example, Alice
+subscribes her address to an SNS topic that a stack manages. The revert sends `Unsubscribe` for that
+subscription, and then lists the topic's subscriptions until hers has disappeared. Children are deleted one at
+a time, and a failure does not stop the remaining deletions.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +36,11 @@ RemovalClientFactory: TypeAlias = Callable[[ResourceState, Sequence[str], Sequen
 
 
 def select_removals(job: RevertJob, scanned: ResourceScanResult) -> list[Addition]:
-    """Return the additions that the job's plan shows and that are selected, in removal order."""
+    """Return the added children to delete, in the order in which to delete them.
+
+    A child is returned only if the plan shows it as removable, the job selects it, and the new read
+    (`scanned`) still finds it and does not suppress it.
+    """
     if job.removal is None or scanned.children is None:
         return []
     planned = job.paths & {item.path_segments for item in job.removal.removable}
@@ -59,7 +69,11 @@ class ChildRemover:
     advise: WriteAdvisor
 
     def remove_all(self, additions: Iterable[Addition], result: RevertResult) -> RevertResult:
-        """Remove and verify each addition, and add every failure to the parent's `result`."""
+        """Delete each added child, and return the parent's `result` with the problems that occurred.
+
+        A failed request makes the result at least FAILED. A child that AWS still lists after the last poll
+        makes it at least UNCONFIRMED. In either case, the child is added to `remaining`.
+        """
         for addition in additions:
             try:
                 if self._remove(addition):

@@ -1,7 +1,9 @@
-"""Decide from a live read whether planned items are reverted.
+"""Decide from a new read of a resource whether the items of a plan really have their planned values.
 
-That an item is missing from a new plan proves nothing. It is also missing if an acceptance, a rule or
-another stack now covers its live value.
+That a finding has disappeared does not prove that it was reverted. A finding also disappears if an
+acceptance, an ignore rule or another stack's declaration now covers the live value. For example, a plan sets
+`DelaySeconds` from 9 back to 1, and Bob then accepts 9. The next scan reports no drift, but the queue still
+has 9. This module compares the values themselves, and so answers "not reverted".
 """
 
 from __future__ import annotations
@@ -22,11 +24,16 @@ from driftwarden.wording.description import describe_suppression
 
 
 def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:
-    """Return whether each item has its planned value in AWS. Any other answer has a redacted reason.
+    """Return whether all the items have their planned values in AWS.
 
     Args:
-        items: Changes and removals of one resource.
-        result: An evaluated scan of that resource, or None if the stack no longer has it.
+        items: Plan items of one resource.
+        result: A scan of that resource with acceptances and ignore rules applied, or None if the stack no
+            longer has the resource.
+
+    Returns:
+        Yes, or else the answer for the first item that is not confirmed: no if it was not reverted, and
+        unknown if it could not be read or compared. Those answers have a redacted reason.
     """
     for item in items:
         answer = _check_item(item, result)
@@ -36,7 +43,14 @@ def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None)
 
 
 def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | None) -> str:
-    """Return the redacted causes, other than a new value, for which a scan plans items differently, or ""."""
+    """Explain why a new scan would plan these items differently, even if their live values are the same.
+
+    There are two such causes: the finding is now suppressed, or the check for other stacks that declare the
+    value has failed this time.
+
+    Returns:
+        The causes as one redacted clause, or "" if there is none.
+    """
     if result is None:
         return ""
     planned = {item.path_segments: item for item in items}
@@ -51,9 +65,11 @@ def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | N
 
 
 def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | None) -> list[PlanItem]:
-    """Return the items that a scan shows unreverted, if each still has the value from before the revert.
+    """Return the items that only look unreverted because the scan may have read stale data.
 
-    An eventually consistent API can return that value again. Any other value is a new edit, and gives [].
+    An eventually consistent API can still return the value from before the revert. So the unconfirmed items
+    are returned if every one of them has exactly that old value. If any has another value, or is no longer an
+    unsuppressed finding, a delay does not explain it and the result is [].
     """
     if result is None:
         return []
@@ -104,7 +120,11 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
 
 
 def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) -> bool:
-    """Return whether a finding shows another value than `after` at, around or inside a path."""
+    """Return whether a finding proves that `path` does not have its planned value.
+
+    `before` is the value that the plan found, and `after` the value that it writes. The finding can be at
+    `path`, at a parent of it, or at a field inside it.
+    """
     if not overlaps(finding.path, [path]):
         return False
     live = strip_fingerprints(finding.live)
@@ -116,7 +136,7 @@ def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) 
         root = replace_element(finding.resource_type, {}, outer, value)
         return get_element(finding.resource_type, root, inner)
 
-    # The finding is around the item, as `Tags` is around `Tags.team`. It counts only if it is suppressed.
+    # The finding is at a parent path, such as `Tags` for `Tags.team`. It counts only if it is suppressed.
     if len(finding.path) < len(path):
         return bool(finding.suppression and narrow(live, finding.path, path) != after)
     # The finding is inside the item. The plan leaves out elements that were already suppressed, so it counts

@@ -1,8 +1,15 @@
-"""Explain in a revert's result what was not sent, and what is left to do by hand.
+"""Add notes to a revert's result: which items were not sent and why, and which manual steps remain.
 
-Terms:
-    blocked: A removal is not sent, because restoring what it may replace (its put-back) has failed.
-    withheld: A value is not sent, because a running deploy may declare it, or it has a mask or reference.
+A revert can skip a selected item for safety, and the person who asked for it must learn that. For example,
+Alice deletes a role's inline policy and attaches a managed policy in its place. If restoring the inline
+policy fails, the managed policy stays attached so that the role keeps working, and the result says so.
+
+An item is skipped in two cases:
+
+1. It is blocked: it removes something that may be the replacement of a deleted value, and restoring that
+   value (the "put-back") has failed.
+2. It is withheld: a stack update in progress may declare the value, or the request would contain a mask or an
+   unresolved reference instead of the real value.
 """
 
 from __future__ import annotations
@@ -20,7 +27,11 @@ from driftwarden.scan.resource.result import ResourceScanResult
 
 
 def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyPath, str]:
-    """Return a reason for each selected item that a running deploy may declare."""
+    """Return the selected items to skip because a stack update in progress may be about to declare them.
+
+    Returns:
+        The message for each such item, by its redacted path.
+    """
     return {
         item.printed_path: (
             f"{format_path(item.printed_path)} was kept, because a stack update that is in progress may "
@@ -32,7 +43,10 @@ def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyP
 
 
 def add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertResult:
-    """Add the reasons for properties that were not sent to a result."""
+    """Return the result with the reasons in `withheld`, and with a status of at least UNRESOLVABLE.
+
+    `withheld` maps each property that was not sent to its reason. If it is empty, the result is unchanged.
+    """
     if not withheld:
         return result
     return result.add_note(RevertStatus.UNRESOLVABLE, "; ".join(dict.fromkeys(withheld.values())))
@@ -44,13 +58,16 @@ def add_blocked(
     reasons: Mapping[PropertyPath, str],
     skipped: frozenset[PropertyPath],
 ) -> RevertResult:
-    """Return the result with the removals that were not sent, because their put-back failed.
+    """Return the result with the removals that were skipped because a deleted value could not be restored.
+
+    The value to remove may be the replacement of the deleted value, so removing it would leave the resource
+    with neither. Each such removal stays in `remaining`, and makes the result FAILED.
 
     Args:
         result: The result of what was sent.
         scanned: The read from before the update.
-        reasons: Why each removal is blocked, by printed path.
-        skipped: The printed paths that were left out of the update.
+        reasons: Why each removal is blocked, by redacted path.
+        skipped: The redacted paths that were left out of the update.
     """
     blocked = [finding for finding in scanned.findings if finding.path in reasons]
     # An added child is never part of the update, so verifying the update does not report it.
@@ -63,7 +80,10 @@ def add_blocked(
 
 
 def add_follow_ups(result: RevertResult, job: RevertJob) -> RevertResult:
-    """Return the result with the manual steps that the job's items need, if the job was applied."""
+    """Return the result with the manual steps that make the revert take effect, such as a database reboot.
+
+    The steps are added only if AWS accepted all changes of the job.
+    """
     if not result.status.is_applied:
         return result
     steps = {step for item in job.items for step in item.follow_ups}
@@ -71,7 +91,10 @@ def add_follow_ups(result: RevertResult, job: RevertJob) -> RevertResult:
 
 
 def add_new_id_warning(result: RevertResult, scanned: ResourceScanResult) -> RevertResult:
-    """Return the result with a warning if the resource was put back under a new physical id."""
+    """Return the result with a warning if the revert recreated a deleted resource under a new physical id.
+
+    For example, a restored security group rule gets a new id, while the stack still records the old id.
+    """
     if not result.status.is_applied or scanned.resource.outcome is not Outcome.DELETED:
         return result
     warning = get_new_id_warning(result.resource_type)

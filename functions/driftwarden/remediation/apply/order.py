@@ -1,4 +1,9 @@
-"""Order reverts as a deploy does: dependencies first."""
+"""Decide in which order the resources of a plan are reverted, and run the reverts concurrently in that order.
+
+As in a stack update, a resource waits for the resources that it depends on. For example, a function depends
+on its role. If both have drifted, the role is reverted first, so that it has its expected permissions by the
+time the function is updated. An unrelated queue is reverted in parallel.
+"""
 
 from __future__ import annotations
 
@@ -22,15 +27,16 @@ R = TypeVar("R")
 def add_revert_dependencies(
     context: ComparisonContext, updates: Collection[str], put_backs: Mapping[ItemKey, list[ItemKey]]
 ) -> dict[str, ResourceState]:
-    """Return the stack's records with two more kinds of dependency.
+    """Return the stack's resources, by logical id, with the extra dependencies that a revert needs.
 
-    An attachment waits for the resources that it needs in order to be recreated. A removal waits for its
-    put-backs: a role loses an added policy only after the deleted one that it may replace is restored.
+    A deleted attachment, such as a bucket policy, waits for the resources that it needs in order to be
+    recreated. A removal waits until the values that it may have replaced are restored. For example, a role
+    loses an added policy only after its deleted policy is back, so that it is never left with neither.
 
     Args:
-        context: Has the stack's records.
+        context: Has the stack's resources.
         updates: Logical ids of the resources that have changes to revert.
-        put_backs: By removal, the items that must be restored first.
+        put_backs: For each removal, the plan items that must be restored first.
     """
     records = dict(context.siblings)
     for name in records.keys() & updates:

@@ -1,10 +1,12 @@
-"""Plan an approved job again from a new read, to get the values to send.
+"""Plan an approved revert again from a new read, and check that the approval still covers it.
 
-A stored plan has only redacted values, so it cannot be sent. A job has a step (the changes that restore
-expected values), a removal of undeclared values, or both. Each must have the approved writes.
+This is needed for two reasons. A stored plan has only redacted values, which cannot be sent to AWS. And the
+resource may have changed since the plan was approved. For example, Alice approves `DelaySeconds` from 9 to 1.
+If the queue still has 9, the new plan equals the approved plan and supplies the real values. If it now has 5,
+`PlanNotApplicable` is raised and nothing is sent.
 
-The `drifted` of the desired properties names those that need a write.
-All paths here are printed paths: the redacted paths by which findings and plans name a value.
+The job of one resource has a `step` (the changes that restore expected values), a `removal` (of values that
+the template does not declare), or both. All paths here are the redacted paths that findings and plans show.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ _STATUS_BY_REFUSAL: Final = {
     RefusalKind.REFUSED: RevertStatus.CHANGED,
     RefusalKind.LEFT_ALONE: RevertStatus.CHANGED,
 }
-"""The status of a planned step that is refused at execution time."""
+"""The status to report if an approved change is refused when it is planned again, by kind of refusal."""
 
 
 class PlanNotApplicable(Exception):
@@ -54,12 +56,12 @@ class PlanNotApplicable(Exception):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApprovedWork:
-    """What to send for one job. It has unredacted values, so it is never stored.
+    """What to send for one resource. It has unredacted values, so it is never stored.
 
     Attributes:
         update: The properties to write, or None if no property needs a write.
-        removed_paths: The printed paths of the undeclared values that the update removes.
-        children: The added children to delete, in order.
+        removed_paths: The redacted paths of the undeclared values that the update removes.
+        children: The added child resources to delete, in order.
     """
 
     update: CompleteUpdate | None = field(repr=False)
@@ -78,7 +80,12 @@ class Replanner:
     check_access: AccessCheck | None
 
     def plan(self) -> ApprovedWork:
-        """Return what to send. Raises PlanNotApplicable unless the approval still covers it."""
+        """Return the update and the deletions to send, with their real values.
+
+        Raises:
+            PlanNotApplicable: The new plan differs from the approved plan, is refused, or would change other
+                paths than the approved ones.
+        """
         job = self.job
         restored = self._plan_step()
         restored_paths: frozenset[PropertyPath] = frozenset()
@@ -99,7 +106,7 @@ class Replanner:
         return ApprovedWork(update=update, removed_paths=frozenset(removed_paths), children=children)
 
     def _plan_step(self) -> DesiredProperties:
-        """Return the live properties with the selected changes of the step that are still needed."""
+        """Return the live properties, with the expected value at each selected path that still differs."""
         approved = self.job.step
         unchanged = DesiredProperties(values=dict(self.scanned.live or {}))
         if approved is None:
@@ -122,7 +129,7 @@ class Replanner:
         return unchanged
 
     def _plan_removal(self) -> ResolvedRemoval | None:
-        """Return the removal, or None if the job has none or nothing is left to remove."""
+        """Plan the removal of undeclared values again. Return None if the job has none, or none is left."""
         approved = self.job.removal
         if approved is None:
             return None
@@ -132,7 +139,8 @@ class Replanner:
             # The children could not be listed, which must not be taken for "already removed".
             raise PlanNotApplicable(RevertStatus.FAILED, self.scanned.resource.reason)
 
-        # A removal omits what the whole step already shows, so it needs that step even if it is not selected.
+        # A removal leaves out the values that the resource's changes already cover. To get the same removal
+        # as in the approved plan, all changes must be planned, even those that are not selected.
         planned, _ = self._plan_all_changes()
         step = None
         if planned:
@@ -149,7 +157,12 @@ class Replanner:
     def _build_update(
         self, desired: DesiredProperties, approved_paths: frozenset[PropertyPath]
     ) -> CompleteUpdate:
-        """Add the properties that must change along with `desired`, and check both against the plan."""
+        """Add the properties that AWS requires to change together with `desired`, and check the whole update.
+
+        Raises:
+            PlanNotApplicable: The update would change something that the plan did not show, or would miss an
+                approved path.
+        """
         update = add_dependents(self.job.resource_type, desired, self.scanned.live or {})
         path_mismatch = find_plan_mismatch(self.scanned, desired.values, approved_paths)
         if mismatch := path_mismatch or update.find_plan_mismatch(self.job.items):

@@ -1,9 +1,12 @@
 """Revert one resource: read it again, check it against the plan, update it, and delete its added children.
 
-A child, such as a topic's subscription, is deleted with a request of its own.
+For example, Alice changes the display name of an SNS topic and subscribes her address to it. The revert first
+checks that the topic is still as the plan found it. It then restores the name with an update, and deletes the
+subscription (a child resource) with a separate request.
 
-A selected item is withheld if a running deploy may declare it. A removal is blocked if what it may replace
-could not be put back: a role keeps an added policy if restoring its deleted policy has failed.
+Two kinds of selected item are skipped. An item is withheld if a stack update in progress may declare its
+value. A removal is blocked if the value that it may have replaced could not be restored: a role keeps an
+added policy if restoring its deleted policy has failed.
 """
 
 from __future__ import annotations
@@ -51,7 +54,11 @@ class ResourceReverter:
     """Whether the stack's state was written since the plan was made."""
 
     def revert(self, job: RevertJob) -> RevertResult:
-        """Return the verified result. Nothing is sent if the resource no longer matches the plan."""
+        """Revert the job's items, and return the result after verifying them in AWS.
+
+        Nothing is sent if the resource no longer matches the plan. Items that someone has already set back
+        manually are skipped, and do not stop the other items unless the stack's state has changed too.
+        """
         record = self.scanner.state.records.get(job.logical_id)
         if record is None:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the stack")
@@ -59,7 +66,7 @@ class ResourceReverter:
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             return _build_unread_result(job, scanned)
 
-        # An item that is no longer a finding must really have its planned value.
+        # A finding also disappears when it is suppressed, so check that these items have the planned values.
         unreported = _list_items_without_finding(job, scanned)
         answer = check_reverted(unreported, scanned)
         if answer.is_no:
@@ -67,26 +74,27 @@ class ResourceReverter:
         if not answer.is_yes:
             return job.build_result(RevertStatus.FAILED, answer.reason)
 
-        # What someone has undone by hand does not block the rest. After a deploy, that is unproven.
+        # Items that someone has set back manually are dropped, so that they do not invalidate the plan. If
+        # the state has changed, they are kept, because a stack update may be why their findings are gone.
         if len(unreported) < len(job.items) and not self.state_changed:
             job = job.drop_items({item.path_segments for item in unreported})
         return self._revert_sendable_items(job, scanned)
 
     def _revert_sendable_items(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
-        """Revert the items that are neither withheld nor blocked, and explain the others in the result."""
+        """Revert the items that are safe to send, and explain the skipped items in the result."""
         withheld = find_withheld(job, scanned)
         blocked_before = self.put_backs.find_blocked(job.logical_id)
         sendable = replace(job, paths=job.paths.difference(withheld, blocked_before))
         if sendable.paths:
             selected = [item for item in scanned.differences if item.printed_path in sendable.paths]
-            # A policy has a copy in each of its roles. Only those with a selected difference are written.
+            # IAM stores a copy of an inline policy in each role. Write only the selected copies.
             result = self._apply(sendable, select_copies(scanned, selected))
         else:
             result = job.build_result(RevertStatus.UNRESOLVABLE)
 
         result = add_follow_ups(result, sendable)
         result = add_new_id_warning(result, scanned)
-        # The update itself may have failed to put something back, which blocks more removals.
+        # The update itself may have failed to restore a value, which blocks more removals.
         blocked_after = self.put_backs.find_blocked(job.logical_id)
         result = add_blocked(result, scanned, blocked_after, skipped=job.paths - sendable.paths)
         return add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
@@ -102,7 +110,7 @@ class ResourceReverter:
             return self._finish_without_update(job, scanned, work.children)
 
         written = self.writer.write(job, scanned, work.update, work.removed_paths)
-        # Record now, because a put-back that failed in this update blocks the removal of children.
+        # Record now: if this update failed to restore a value, a child that may replace it must be kept.
         self.put_backs.record(written.logical_id, written.status, [item.path for item in written.remaining])
         blocked = self.put_backs.find_blocked(job.logical_id)
         removable = [child for child in work.children if child.difference.printed_path not in blocked]
@@ -111,7 +119,7 @@ class ResourceReverter:
     def _finish_without_update(
         self, job: RevertJob, scanned: ResourceScanResult, children: list[Addition]
     ) -> RevertResult:
-        """No property needs a write. Delete the added children, or else say why nothing was sent."""
+        """Finish a job that updates no property: delete its added children, or say why nothing is sent."""
         if children:
             self.writer.before_write(job.logical_id)
             return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))

@@ -1,6 +1,9 @@
-"""Execute a revert plan under the stack lock.
+"""Execute the revert plan of one stack while holding the stack's lock. This is the package's entry point.
 
-The reverts that could not be confirmed are passed on to later scans.
+AWS is eventually consistent, so a revert can finish before its result is visible. For example, a revert
+restores a KMS key policy, but AWS still returns the edited policy at the last poll. The result is then
+UNCONFIRMED, and it is stored with a deadline 20 minutes away. A later scan confirms the revert, or reports
+that it did not take effect by then.
 """
 
 from __future__ import annotations
@@ -54,7 +57,7 @@ log = logging.getLogger(__name__)
 _PROPAGATION_TIME: Final = timedelta(minutes=20)
 """The longest that the Terraform AWS provider waits for a KMS change to become visible."""
 _UPDATE_TIME: Final = timedelta(hours=2)
-"""For an update that AWS reports as running. That provider waits 80 to 120 minutes for a database."""
+"""The time allowed for an update that AWS reports as running. Terraform waits 80 to 120 minutes for RDS."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,13 +75,16 @@ class Reverter:
     get_removal_clients: RemovalClientFactory | None = None
     """Returns clients scoped to the removal of one child. Default: `clients`."""
     check_access: AccessCheck | None = None
-    """The check with which the plan was created."""
+    """The IAM permission check that the plan was created with. It runs again when a job is planned again."""
     advise: WriteAdvisor = advise_on_denied_write
     """Says what to do about a denied write."""
     put_backs: PutBackTracker | None = None
-    """Shared by the calls that each execute a part of one plan. By default, each call has its own."""
+    """Tracks which deleted values were restored, because their possible replacements are kept until then.
+
+    If several calls each execute a part of one plan, they must share it. By default, each call has its own.
+    """
     plan_id: str = ""
-    """The short id of the approved plan, by which the lock names this revert."""
+    """The short id of the approved plan. It is stored in the lock, to show which revert holds the lock."""
 
     def revert(
         self,
@@ -89,11 +95,11 @@ class Reverter:
         before_write: Callable[[str], None] = lambda logical_id: None,
         on_result: Callable[[RevertResult], None] = lambda result: None,
     ) -> list[RevertResult]:
-        """Execute a plan while holding the stack lock.
+        """Execute a plan while holding the stack lock. Without a bucket to store the lock in, none is taken.
 
         Resources are updated concurrently, dependencies first. A resource that changed since planning is
-        skipped, and so is the removal of a value that may replace one which could not be put back. An
-        interrupt waits for in-flight requests and releases the lock.
+        skipped. An added value is kept if it may be the replacement of a deleted value that could not be
+        restored. An interrupt waits for in-flight requests and releases the lock.
 
         Args:
             plan: A plan created by this process.
@@ -141,10 +147,10 @@ class Reverter:
             return sorted(results, key=lambda result: result.logical_id)
 
     def _clear_unsettled(self, worker: RevertWorker, jobs: list[RevertJob]) -> None:
-        """Update cdkd's state for the reverted resources.
+        """Remove the "unsettled" flag from reverted properties in cdkd's state.
 
-        cdkd marks the properties that a failed deploy may have changed as "unsettled". The mark is cleared
-        where a new read confirms the revert.
+        cdkd flags the properties that a failed stack update may have changed. The flag is cleared where a new
+        read confirms the revert. If the state cannot be written, that is only logged.
         """
         scanner = worker.scanner
         state = worker.scanner.state
@@ -222,7 +228,10 @@ def _make_interruptible_sleep(stop: threading.Event) -> Callable[[float], None]:
 
 
 class _UnconfirmedRecorder:
-    """Records one stack's unconfirmed reverts while its lock is held. Thread-safe."""
+    """Stores the reverts that AWS accepted but does not show yet, so that later scans can confirm them.
+
+    It is used while the stack's lock is held, and is thread-safe.
+    """
 
     def __init__(self, control: ControlStore, ref: StackRef) -> None:
         self._control = control
@@ -230,7 +239,10 @@ class _UnconfirmedRecorder:
         self._lock = threading.Lock()
 
     def record(self, job: RevertJob, result: RevertResult) -> RevertResult:
-        """Record an unconfirmed result, and add to its reason who will confirm it. Others are unchanged."""
+        """Store an UNCONFIRMED result, and return it with a note on how and when it will be confirmed.
+
+        A result with any other status is returned unchanged.
+        """
         if result.status is not RevertStatus.UNCONFIRMED:
             return result
         now = datetime.now(UTC)

@@ -1,8 +1,9 @@
-"""Check a resource's properties after a write.
+"""Compare a resource after a write with what the write should have produced.
 
-Suppose that a revert sets `DelaySeconds` from 9 to 1. If a read returns 9, the difference remains, but AWS
-may only be slow. If it returns 5, the write is contradicted. If another property has changed, that is a side
-effect.
+That AWS accepted a request does not prove that it applied it. Suppose that a revert sets `DelaySeconds` from
+9 to 1. If the next read returns 9, the difference remains, but AWS may only be slow. If it returns 5, which
+is neither the old nor the new value, waiting will not help: the write is "contradicted". If a property that
+was not written has changed, that is reported as a side effect.
 """
 
 from __future__ import annotations
@@ -28,13 +29,13 @@ from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 class WriteCheck(NamedTuple):
-    """What one read shows about a write.
+    """The result of comparing one read of a resource with the write before it.
 
     Attributes:
-        remaining: The masked differences that remain.
-        side_effects: A message that names all side effects, or "".
-        is_contradicted: Whether a remaining value changed to something that was not sent. A delay cannot
-            explain that.
+        remaining: The redacted differences that remain. Empty if the write has taken effect.
+        side_effects: A message that names the properties that changed without being written, or "".
+        is_contradicted: Whether a remaining value is neither the old value nor the value that was sent.
+            Eventual consistency cannot explain that.
     """
 
     remaining: tuple[Finding, ...]
@@ -44,16 +45,17 @@ class WriteCheck(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WriteVerifier:
-    """The expected result of one write. Contains resolved secrets.
+    """Checks reads of a resource against the expected result of one write. Contains resolved secrets.
 
     Attributes:
         before: Live properties before the write.
         desired: All properties as they should be afterwards.
-        drifted: Paths of all differences before the write.
+        drifted: Paths of all differences before the write, including those that are not reverted.
         sent: Names of the top-level properties that were sent.
         removed: Paths of the undeclared values that were removed.
-        from_snapshot: The undone differences that a comparison with `baseline` does not show.
-        dependents: The other changes that the plan promised.
+        from_snapshot: The reverted differences whose expected value comes from the snapshot. A comparison
+            with `baseline` cannot show them, so they are checked separately.
+        dependents: The changes that AWS requires together with the reverted values, as the plan showed them.
     """
 
     record: ResourceState
@@ -70,7 +72,8 @@ class WriteVerifier:
     def verify(self, after: Properties) -> WriteCheck:
         """Compare the properties that were read after the write with the expected result.
 
-        A side effect also counts as a remaining difference if it is new drift or alters unselected drift.
+        A side effect is a change to a value that was not written. It also counts as a remaining difference if
+        it creates new drift, or changes a drifted value that was not selected for the revert.
         """
         remaining = self._list_unapplied_values(after)
         unapplied_paths = _list_paths(remaining)
@@ -81,7 +84,7 @@ class WriteVerifier:
                 remaining.append(item)
 
         written = list_written_paths(self.record, self.before, self.desired)
-        before = self.before or after  # An attachment that was put back had no values to change.
+        before = self.before or after  # A recreated resource had no earlier values to compare with.
         effects = find_side_effects(self.record, self.context, before, after, written)
         drifted_paths = [*self.drifted, *_list_paths(drift_after)]
         for effect in effects:
@@ -113,7 +116,7 @@ class WriteVerifier:
     def _iter_unchanged_values(
         self, after: Properties, drift_after: list[Difference]
     ) -> Iterator[Difference]:
-        """Yield the snapshot values and the dependent values that are the same as before the write."""
+        """Yield the `from_snapshot` and `dependents` values that should have changed, but have not."""
         for item in self.from_snapshot:
             if repr(self._get_element(self.before, item.path)) == repr(self._get_element(after, item.path)):
                 yield item
@@ -164,7 +167,10 @@ def _list_paths(differences: Sequence[Difference]) -> list[PropertyPath]:
 
 
 def _is_between(before: Any, desired: Any, after: Any) -> bool:
-    """Return whether every part of `after` is old or desired, as when RDS lists both security groups."""
+    """Return whether `after` could be an update in progress: each part has its old or its desired value.
+
+    For example, RDS lists both the old and the new security group while it switches between them.
+    """
     sides = (before, desired, after)
     if all(isinstance(side, Mapping) for side in sides):
         return all(

@@ -1,7 +1,11 @@
-"""Run each resource's revert: check the stack lock before it, and check for a deploy after it.
+"""Run the revert of each resource, and guard it against errors and concurrent stack updates.
 
-The CLI and the gate both revert through this module. Each job ends in a redacted result, even after an error.
-Only the state says which values are secret, so a result has live values only if no deploy has replaced it.
+The CLI and the approval gate both revert through this module. It checks the stack lock before each resource,
+and turns any error into a redacted result, so that one failure does not stop the other resources.
+
+Afterwards, it checks whether the stack was updated in the meantime, because the stack's state is what says
+which values are secret. For example, a pipeline deploys a new secret variable to a function during the
+revert. The old state would not mask that variable, so the result is FAILED and quotes no live value.
 """
 
 from __future__ import annotations
@@ -45,9 +49,9 @@ class RevertWorker:
     get_removal_clients: RemovalClientFactory
     lock: StackLock | None
     check_stack: Callable[[], None]
-    """Raises StateError if a deploy that the lock does not exclude has started."""
+    """Raises StateError if a stack update has started despite the lock, which CloudFormation ignores."""
     confirm_no_deploy: Callable[[], None]
-    """Raises unless it is certain that no deploy ran since the state was loaded."""
+    """Raises unless it is certain that the stack was not updated since its state was loaded."""
     timeouts: RevertTimeouts
     pause: Callable[[float], None]
     before_write: Callable[[str], None]
@@ -64,7 +68,7 @@ class RevertWorker:
         conflict = self._detect_stack_update()
         if conflict:
             result = result.add_note(RevertStatus.FAILED, conflict)
-        # Later jobs must not remove the replacement of a value that this one failed to put back.
+        # Later jobs must not remove the replacement of a value that this job failed to restore.
         self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
 
         if conflict:
@@ -87,7 +91,10 @@ class RevertWorker:
             return job.build_result(RevertStatus.FAILED, reason)
 
     def _detect_stack_update(self) -> str:
-        """Return "" if no deploy ran since the state was loaded, or else a reason without text from AWS."""
+        """Return a message if the stack may have been updated since its state was loaded, or else "".
+
+        The message quotes no error text from AWS, because that could contain a secret.
+        """
         try:
             self.confirm_no_deploy()
         except (LockHeld, StateConflict) as error:
@@ -133,7 +140,11 @@ class RevertWorker:
 
 
 def _omit_live_values(job: RevertJob, result: RevertResult, reason: str) -> RevertResult:
-    """Return a result that has only what the plan has. Any other value, path or error can have a secret."""
+    """Return the result without anything that was read from AWS, and with `reason` as its only message.
+
+    After a concurrent stack update, a live value, path or error may contain a secret that the loaded state
+    does not mask. Only the paths of the plan, which were redacted earlier, are kept.
+    """
     paths = [finding.path for finding in result.remaining]
     unverified = tuple(item.path for item in job.items if overlaps(item.path_segments, paths))
     return replace(result, reason=reason, remaining=(), unverified_paths=unverified)

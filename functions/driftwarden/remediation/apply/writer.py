@@ -1,7 +1,11 @@
-"""Write the approved update of one resource, and verify it.
+"""Send the approved update of one resource, and poll until AWS shows the new values.
 
-A difference has two paths. The job selects it by its redacted `printed_path`, and the verifier finds its
-value by its real `path`.
+Many AWS APIs are eventually consistent, so one read is not enough. For example, a revert sets a queue's
+`DelaySeconds` from 9 to 1. The first read still returns 9, and the next read returns 1, so the result is
+REVERTED. If every read returns 9, the result is UNCONFIRMED.
+
+Each difference has two paths, because a key can be a secret. The job selects a difference by its redacted
+`printed_path`, and the verifier looks up its value by its real `path`.
 """
 
 from __future__ import annotations
@@ -37,7 +41,10 @@ from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResourceWriter:
-    """Writes the properties of a resource, through `get_write_clients` if it is set, or else `clients`."""
+    """Updates the properties of a resource and verifies them.
+
+    Requests are sent with the clients that `get_write_clients` returns for the resource, or else `clients`.
+    """
 
     scanner: ResourceScanner
     clients: Clients
@@ -62,7 +69,7 @@ class ResourceWriter:
             job: The selected plan items.
             scanned: The read from before the update.
             complete: The properties to write, with those that must change along with them.
-            removed_paths: The printed paths of the undeclared values that the update removes.
+            removed_paths: The redacted paths of the undeclared values that the update removes.
         """
         if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
             return job.build_result(RevertStatus.FAILED, "the resource could not be read")
@@ -109,9 +116,11 @@ class ResourceWriter:
         return add_withheld(result, update.withheld)
 
     def _list_safe_after_failure(self, job: RevertJob, scanned: ResourceScanResult) -> frozenset[str]:
-        """Return the lists that are safe to write even after another write has failed.
+        """Return the names of the list properties that are still written after another write has failed.
 
-        They only lose elements which replace nothing and protect nothing.
+        A failure normally stops the update, because a later removal may depend on it. A list is exempt if the
+        revert only removes elements from it that replace no deleted value, that no safeguard protects, and
+        that are known to belong to no other stack.
         """
         safeguards = SafeguardFinder(scanned, self.scanner)
         selected = [item for item in scanned.differences if item.path and item.printed_path in job.paths]
@@ -175,7 +184,7 @@ class _ConvergenceWaiter:
             job: The resource's job.
             verifier: Compares each read with the expected values.
             sent: The result of `_send_update`.
-            skipped_targets: The targets of a policy whose copies were not written.
+            skipped_targets: For an inline IAM policy, the principals whose copies were not written.
         """
         access = self.scanner.access
         records = self.scanner.state.records
@@ -196,7 +205,7 @@ class _ConvergenceWaiter:
                 if existed_before:
                     result = job.build_result(RevertStatus.FAILED, "the resource was deleted")
                 else:
-                    # An attachment that was just put back may not be visible yet.
+                    # A resource that was just recreated may not be visible yet.
                     result = sent
             elif isinstance(after, LiveResource):
                 check = verifier.verify(after.properties)

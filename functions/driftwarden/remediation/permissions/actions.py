@@ -1,4 +1,9 @@
-"""Derive the IAM actions for scans and reverts from the calls that resource types declare."""
+"""List the IAM actions for the API calls that resource types declare, to build least-privilege policies.
+
+For example, `list_read_actions(["AWS::SQS::Queue"])` includes `sqs:GetQueueAttributes`, and
+`list_write_actions` for the same type includes `sqs:SetQueueAttributes`. A type without declared reads is
+read through the Cloud Control API, and also needs the actions that its registry schema lists.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,10 @@ ASSET_READS: Final = ("s3:GetObject", "s3:GetObjectVersion")
 
 
 def list_default_types() -> tuple[str, ...]:
-    """Return the types for which the registry declares service calls, for themselves or their children."""
+    """Return the resource types that have service API calls declared, for themselves or their children.
+
+    IAM policies cover these types unless other types are configured.
+    """
     names = []
     for spec in list_types():
         if spec.has_reader or spec.writes or find_parent_type(spec.name):
@@ -93,7 +101,10 @@ def list_removal_actions(resource_types: Iterable[str]) -> tuple[str, ...]:
 
 
 def list_update_read_actions(resource_types: Iterable[str]) -> set[str]:
-    """Return the actions of the reads that only updates make. They use the credentials of the scan."""
+    """Return the IAM actions for the reads that a revert makes but a scan does not.
+
+    These reads are sent with the credentials of the scan, not with those that write.
+    """
     specs = (*_iter_specs(resource_types), CLOUD_CONTROL_TYPE)
     return {action for spec in specs for action in _get_actions(spec, spec.update_read_calls)}
 

@@ -1,7 +1,9 @@
-"""Find the IAM actions that a service checks, or calls as the caller, when properties are written.
+"""Find the extra IAM actions that an update needs because of the values in it ("dependent actions").
 
-For example, Lambda encrypts a function's variables with the caller's credentials. A revert of `Environment`
-therefore needs the `dependent_actions` of `KmsKeyArn`, although the key has not drifted.
+A service can check other permissions than that of the API call, or call other services with the caller's
+credentials. For example, Lambda encrypts a function's variables with the caller's credentials. A revert of
+`Environment` therefore needs the KMS actions that are declared for `KmsKeyArn`, although the key has not
+drifted.
 """
 
 from __future__ import annotations
@@ -22,7 +24,13 @@ _DECRYPT: Final = "kms:Decrypt"
 
 
 class DependentActions(NamedTuple):
-    """The actions that a write of the top-level property `name` needs. `Prop` explains `fails_silently`."""
+    """The extra IAM actions that writing one property needs.
+
+    Attributes:
+        name: The top-level property that is written.
+        actions: The IAM actions, such as `kms:Decrypt`.
+        fails_silently: Whether AWS accepts the request without these actions, but does not fully apply it.
+    """
 
     name: str
     actions: set[str]
@@ -30,14 +38,19 @@ class DependentActions(NamedTuple):
 
 
 def list_dependent_actions(resource_type: str) -> set[str]:
-    """Return the dependent actions of all properties. A type without a service reader has none."""
+    """Return every extra IAM action that writing a property of this type can need, such as `iam:PassRole`.
+
+    The set is empty for a type that is read only through Cloud Control.
+    """
     return {action for prop in _get_properties(resource_type).values() for action in prop.dependent_actions}
 
 
 def iter_dependent_actions(
     resource_type: str, desired: Properties, live: Properties, written: Collection[str]
 ) -> Iterator[DependentActions]:
-    """Yield the dependent actions of one update.
+    """Yield the extra IAM actions that one update needs for the values that it sends.
+
+    Unchanged properties count too if the update sends them again, or encrypts with the key that they name.
 
     Args:
         resource_type: CloudFormation type name.
@@ -81,7 +94,7 @@ def _iter_values(value: Any, segments: Sequence[str]) -> Iterator[Any]:
 
 
 def _select_actions(prop: Prop, values: list[Any]) -> set[str]:
-    """Return the actions that sending these values of a property needs."""
+    """Return the IAM actions that sending these values needs. KMS actions need a customer managed key."""
     if not values:
         return set()
     if any(map(_CUSTOMER_KEY.search, iter_strings(values))):
@@ -90,7 +103,7 @@ def _select_actions(prop: Prop, values: list[Any]) -> set[str]:
 
 
 def _uses_unchanged(name: str, written: Prop | None, unchanged: Prop) -> bool:
-    """Return whether the write of the property `name` uses another property, or sends it again."""
+    """Return whether writing the property `name` sends `unchanged` again, or encrypts with its KMS key."""
     if name in unchanged.encrypts:
         return True
     resending = {write for write in unchanged.writes if isinstance(write, Write) and write.resends_unchanged}

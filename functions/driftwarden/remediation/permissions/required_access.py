@@ -1,15 +1,15 @@
-"""Derive the IAM actions and passed roles of an update from the requests of its dry run.
+"""Work out from a dry run which IAM actions an update needs, and which roles it passes.
 
-An update needs three kinds of action:
+This lets a plan refuse a revert that IAM would deny after approval. For example, restoring a function's
+`Role` needs `lambda:UpdateFunctionConfiguration`, and also `iam:PassRole` on the expected role. An update
+needs three kinds of action:
 
 1. Those of its own requests.
 2. Dependent actions, which a service checks when a property is set, such as `iam:PassRole` for a role.
-3. Those that a Cloud Control handler calls with the caller's credentials.
+3. Those that a Cloud Control handler calls with the caller's credentials, as inferred from the type's schema.
 
-If the revert role lacks required access, the plan refuses the change. If it lacks possible access, the plan
-only warns.
-
-A handler's actions are inferred from the type's schema.
+If the revert role lacks access that is certainly needed (`list_required_access`), the plan refuses the
+change. If it lacks access that may be needed (`list_possible_access`), the plan only warns.
 """
 
 from __future__ import annotations
@@ -36,32 +36,35 @@ from driftwarden.resources.schema.types import TypeSchema
 from driftwarden.resources.spec.tags import is_tag_property
 
 _RESOURCE_POLICY_SERVICES: Final = ("kinesis:", "kms:")
-"""The policy of the stream or key can allow these actions without the role's."""
+"""The resource policy of a stream or key can allow these actions, even if the role's own policy does not."""
 
 _GENERIC_WORDS: Final = frozenset({"attribute", "config", "configuration", "for", "from", "to", "with"})
 
 
 class Access(NamedTuple):
-    """IAM actions, and the ARNs of the roles that are passed."""
+    """The permissions for an update: IAM actions, and the ARNs of the roles that need `iam:PassRole`."""
 
     actions: set[str]
     roles: set[str]
 
 
 class _HandlerWrites(NamedTuple):
-    """The actions that may write a property, and whether their requests have all other properties too."""
+    """The actions with which a Cloud Control handler may write a property.
+
+    `sends_whole_resource` is true if their requests include all other properties too.
+    """
 
     actions: set[str]
     sends_whole_resource: bool
 
 
 def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]], set[str]]) -> Access:
-    """Return the access without which a finished dry run would be denied.
+    """Return the IAM actions and passed roles without which an update would be denied.
 
     Args:
-        update: The dry run.
-        find_missing: Returns those of some actions that the role lacks. Where a handler calls one of several
-            actions, they are required only if the role has none of them.
+        update: The update, after its dry run.
+        find_missing: Given IAM actions, returns those that the revert role lacks. A Cloud Control handler may
+            call any one of several actions, so these count as required only if the role has none of them.
     """
     access = Access({request.action for request in update.requests}, set())
     restored = find_passed_roles({name: update.desired.get(name)} for name in update.drifted)
@@ -73,7 +76,8 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
 
     for name, actions, fails_silently in _iter_dependent_actions(update):
         required = actions - {PASS_ROLE}
-        # After a silent failure, no finding would be left from which to revert again.
+        # A resource policy may grant the access, so we normally just try. That is too risky if a denial is
+        # silent: the finding would close, and nothing would be left from which to revert again.
         if not fails_silently:
             required = {action for action in required if not action.startswith(_RESOURCE_POLICY_SERVICES)}
         access.actions.update(required)
@@ -97,7 +101,11 @@ def list_required_access(update: UpdateContext, find_missing: Callable[[set[str]
 
 
 def list_possible_access(update: UpdateContext) -> dict[str, Access]:
-    """Return, by property, the access whose need depends on something that a scan does not read."""
+    """Return the IAM actions that an update may need, by top-level property.
+
+    Whether they are needed depends on something that Driftwarden cannot see, such as which calls a Cloud
+    Control handler makes, or whether a key policy already grants the access.
+    """
     possible = {
         name: _select_handler_writes(schema, name).actions
         for name, schema in _iter_cloud_control_properties(update)
@@ -120,12 +128,19 @@ def _find_role_arn(update: UpdateContext, name: str) -> str:
 
 
 def _iter_dependent_actions(update: UpdateContext) -> Iterator[DependentActions]:
-    """They apply to Cloud Control too, because its handlers send the same requests as the caller."""
+    """Return the update's dependent actions.
+
+    They apply to Cloud Control too, because its handlers send the same requests as the caller.
+    """
     return iter_dependent_actions(update.record.resource_type, update.desired, update.live, update.drifted)
 
 
 def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
-    """Return the roles of the resources that a property names, such as a task definition. None if unknown."""
+    """Return the roles that are passed indirectly, through a resource that the property `name` refers to.
+
+    For example, an ECS service refers to a task definition, which names roles. Returns None if the roles are
+    unknown, because the resource is not in the stack or uses an instance profile.
+    """
     ids = {*iter_strings(update.desired.get(name))}
     named = [
         record.properties for record in update.read_context.siblings.values() if record.physical_id in ids
@@ -179,7 +194,7 @@ def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
 
 
 def _select_service_actions(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
-    """Select the actions of the type's own service. Those of others depend on optional features."""
+    """Return the actions of the type's own service. Those of other services serve optional features."""
     services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
     named = schema.name.split("::")[1].lower()
     # Prefer the service in the type's name, and then the one with the most actions.

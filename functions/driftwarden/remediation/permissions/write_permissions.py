@@ -1,4 +1,10 @@
-"""The IAM actions of an update beyond its own API calls, and the actions that a revert role gets."""
+"""Decide which IAM actions the revert role is granted, including those that AWS calls on its behalf.
+
+The actions of a revert's own API calls are not enough, because services and Cloud Control handlers make
+further calls with the caller's credentials. For example, updating a CloudFront distribution can need
+`cloudfront:GetVpcOrigin`. Such reads are granted by default. Indirect writes other than `HANDLER_ACTIONS` are
+opt-in, and so is `iam:PassRole`.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +38,7 @@ _DATA_ACTION: Final = re.compile(
 
 
 def is_read_action(action: str) -> bool:
-    """Return whether an IAM action only reads configuration."""
+    """Return whether an IAM action only reads configuration, and not data as `s3:GetObject` does."""
     if _DATA_ACTION.fullmatch(action):
         return False
     return bool(re.fullmatch(READ_ACTION_PATTERN, action, re.IGNORECASE))
@@ -56,9 +62,10 @@ def list_handler_update_actions(resource_type: str) -> set[str]:
 
 
 def list_indirect_reads(resource_type: str) -> set[str]:
-    """Return the reads that a service or a Cloud Control handler makes as the caller during an update.
+    """Return the read actions that AWS calls with the caller's credentials during an update of this type.
 
-    A service validates a request with reads that its handler needs too, such as `cloudfront:GetVpcOrigin`.
+    The reads of the type's Cloud Control handler are included even if the service's own API is used, because
+    the service validates a request with the same reads, such as `cloudfront:GetVpcOrigin`.
     """
     indirect = list_dependent_actions(resource_type) | list_handler_update_actions(resource_type)
     return {*filter(is_read_action, indirect)}

@@ -1,4 +1,10 @@
-"""Look up which properties a type's declared writes can set or unset, and in which request fields."""
+"""Look up in a resource type's declaration which properties a write sends, and in which request fields.
+
+A type in `driftwarden.resources` declares its update calls as data, and each property names the write that
+sets it. Building a request needs the reverse lookup. For example, for the `SetQueueAttributes` write of a
+queue, `map_request_fields` returns every property that the call can set, with its field in the request and
+the function that converts its value.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +32,12 @@ class RequestField(NamedTuple):
 
 
 def get_written_properties(spec: ResourceType, write: AnyWrite) -> dict[str, Prop]:
-    """Return the properties that a write sends, by dotted path."""
+    """Return the declarations of the properties that `write` sets, by dotted path."""
     return {path: prop for path, prop in spec.properties.items() if write in prop.writes}
 
 
 def get_removed_paths(spec: ResourceType, write: AnyWrite) -> list[str]:
-    """Return the dotted paths of the properties that a delete call unsets."""
+    """Return the dotted paths of the properties that `write`, a call such as `DeleteBucketCors`, unsets."""
     return [path for path, prop in spec.properties.items() if prop.remove is write]
 
 
@@ -52,7 +58,11 @@ def map_request_fields(spec: ResourceType, write: Write) -> dict[str, RequestFie
 
 
 def get_serializer(spec: ResourceType, path: str) -> Callable[[Any], Any]:
-    """Return a property's serializer. Raises LookupError if it only declares a read conversion."""
+    """Return the function that converts a property's value to its form in a request.
+
+    Raises:
+        LookupError: The property declares a conversion for reading, but none for writing.
+    """
     prop = spec.properties[path]
     convert = prop.serialize or prop.convert
     if isinstance(convert, Converter):

@@ -1,8 +1,9 @@
-"""Apply a type's dependencies: the fields that must change together with the reverted ones.
+"""Add to an update the fields that AWS requires to change together with the reverted fields.
 
-For example, a revert turns a feature off, and AWS rejects a request that still has the settings of that
-feature. A `Dependency` declares this rule. The removal of each setting is a `Dependent`, which the plan shows
-with the item that causes it.
+Some values are valid only in combination, so reverting one alone would be rejected. For example, Alice
+changes an RDS instance from gp2 to gp3 storage and sets `StorageThroughput`, which only gp3 supports. A
+revert of `StorageType` must drop the throughput too. The resource type declares that constraint as a
+`Dependency`. Each resulting change is a `Dependent`, which the plan shows with the item that causes it.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from driftwarden.resources.spec.dependencies import Dependency
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dependent:
-    """A change that the reverted values cause. Its values are not redacted.
+    """An additional change that AWS requires because another value is reverted. Its values are not redacted.
 
     Attributes:
         causes: Paths of the reverted values that cause it.
@@ -45,13 +46,15 @@ class Dependent:
 
 @dataclass(slots=True)
 class CompleteUpdate:
-    """A revert together with its dependent changes.
+    """The update of one resource: the reverted values, and the changes that AWS requires along with them.
 
     Attributes:
-        desired: The properties to write. A value that AWS chooses is still the live one.
-        dependents: The changes that the revert did not already contain.
-        omitted: Dotted paths of the changed fields that service requests must leave out.
-        replaced: Paths of the settings that another one replaces (`Dependency.is_replaced`).
+        desired: The properties to write. A field whose new value AWS chooses still has its live value here.
+        dependents: The additional changes, except those that the revert makes anyway.
+        omitted: Dotted paths of the fields that requests must leave out, because they are removed or AWS sets
+            them itself.
+        replaced: Paths of the settings whose job another setting takes over, as when one kind of encryption
+            replaces another. Turning them off weakens nothing (`Dependency.is_replaced`).
     """
 
     desired: DesiredProperties
@@ -69,7 +72,7 @@ class CompleteUpdate:
         return values
 
     def find_plan_mismatch(self, selected: Iterable[PlanItem]) -> str:
-        """Return why the selected items cannot be applied without a change that none of them shows, or ""."""
+        """Return a refusal if no selected plan item shows one of the additional changes, or else ""."""
         shown = {dependent.path for item in selected for dependent in item.dependents}
         extra = sorted({format_path(dependent.path) for dependent in self.dependents} - shown)
         if not extra:
@@ -82,7 +85,10 @@ class CompleteUpdate:
 
 
 def add_dependents(resource_type: str, desired: DesiredProperties, live: Properties) -> CompleteUpdate:
-    """Apply the type's dependencies in declaration order, so that one can cause a later one."""
+    """Return the update with the additional changes that the resource type's dependencies require.
+
+    Dependencies are applied in the order of their declaration, so one change can trigger a later dependency.
+    """
     update = CompleteUpdate(desired)
     declaration = get_declaration(resource_type)
     if declaration is None:
@@ -108,7 +114,7 @@ def _find_causes(
 ) -> tuple[PropertyPath, ...]:
     """Return the reverted paths that change a field in `dependency.on`, directly or through a dependent.
 
-    A dependency that names no such field reacts to every change.
+    If `dependency.on` is empty, every reverted path is a cause.
     """
     if not dependency.on:
         return tuple(reverted)

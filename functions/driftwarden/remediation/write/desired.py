@@ -1,7 +1,11 @@
-"""Compute a resource's properties after a revert by merging drifted baseline values into the live ones.
+"""Compute all properties that a resource should have after a revert.
 
-For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A revert of the path `A` gives
-`{A: 1, B: 9}`. Equivalent values keep their live representation. Nothing is read from AWS.
+Many update APIs replace a whole property or resource, so a request must also have the values that are not
+reverted. The result therefore starts from the live properties, and takes only the selected paths from the
+baseline (the expected values). For example, AWS has `{A: 9, B: 9}` and the baseline `{A: 1, B: 2}`. A revert
+of the path `A` gives `{A: 1, B: 9}`.
+
+A value that is equivalent to the expected value keeps its live spelling. Nothing is read from AWS.
 """
 
 from __future__ import annotations
@@ -38,10 +42,10 @@ class DesiredProperties:
     Attributes:
         values: The properties, including resolved secrets.
         drifted: Names of the top-level properties to write.
-        service_tags: Tag keys written by AWS services.
+        service_tags: Keys of the tags that AWS services wrote, which are kept.
         possible_defaults: Paths of the live-only values that stay, because they may be AWS defaults.
-        unknown_paths: Paths that keep their live value because the expected one is masked or unresolved.
-        unrecoverable: Masked or unresolved paths that have no live value either.
+        unknown_paths: Paths that keep their live value because the expected value is masked or unresolved.
+        unrecoverable: Paths whose expected value is masked or unresolved, and that have no live value.
         refused: Reason, by top-level name, for each property whose write would lose or corrupt a secret.
     """
 
@@ -64,9 +68,17 @@ def build_desired(
     *,
     drop_extra_pairs: bool = False,
 ) -> DesiredProperties:
-    """Build the desired properties. Only `paths` are reverted; `ignored` paths keep their live value.
+    """Return the live properties with the expected values merged in at `paths`.
 
-    With `drop_extra_pairs`, a key-value list loses its live-only elements even if the baseline is a template.
+    Args:
+        record: The resource's state.
+        baseline: Its expected values, with secrets resolved.
+        live: The properties that AWS returns now.
+        context: The other resources of the stack, and other stacks. Values that they declare are kept.
+        paths: The paths to revert.
+        ignored: Paths that keep their live value, even if they are inside one of `paths`.
+        drop_extra_pairs: Whether to remove the elements of a key-value list that only AWS has, even if the
+            baseline is a template. By default they stay in that case, because they may be AWS defaults.
     """
     record, expected = apply_controllers(record, baseline.values, live, context)
     baseline = replace(baseline, values=expected)
@@ -111,7 +123,11 @@ def add_expected_values(
     differences: Collection[Difference],
     ignored: frozenset[PropertyPath],
 ) -> None:
-    """Also undo `differences`, whose expected values the baseline may lack. Updates `desired` in place."""
+    """Also revert `differences` to their own `expected` values. Updates `desired` in place.
+
+    `build_desired` can restore only what the baseline has. This function is for expected values from
+    elsewhere, such as the snapshot of undeclared values.
+    """
     # Make a baseline that has those values, and merge it like any other.
     values = desired.values
     for item in differences:
@@ -140,7 +156,10 @@ def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterabl
 
 
 def format_placeholder_refusal(key: str, placeholder: Placeholder) -> str:
-    """Explain why a property that contains a placeholder is not written, without quoting its value."""
+    """Return the refusal for a property that has a mask or an unresolved reference in place of a real value.
+
+    The message names the property and the kind of placeholder, but does not quote the value.
+    """
     location = key
     if path := format_path(placeholder.path):
         location += f" (at {path})"
@@ -171,7 +190,7 @@ class _BaselineMerger:
 
     def merge_property(self, key: str, live_value: Any, paths: Collection[PropertyPath]) -> Any:
         """Return the live value of a top-level property, with the values at `paths` reverted."""
-        # Tags have no defaults, so the template describes them as completely as a capture does.
+        # Tags have no defaults, so the template lists them as completely as cdkd's recorded values do.
         prop = self.differ.root.get_child(key)
         is_described = key in self._baseline.values or prop.is_resource_tags
         merger = ValueMerger(
@@ -197,7 +216,7 @@ class _BaselineMerger:
         return _serialize_like_baseline(self._record.baseline.get(key, ABSENT), value)
 
     def _get_baseline_value(self, key: str) -> Any:
-        """Return a property's baseline value, falling back to the template if it was not captured."""
+        """Return a property's expected value, or the template's value if cdkd did not record the property."""
         if key in self._baseline.values or key not in self._record.properties:
             return self._baseline.values.get(key, ABSENT)
         return mark_unknown_values(self._record.properties[key])

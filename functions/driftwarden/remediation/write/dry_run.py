@@ -1,4 +1,10 @@
-"""Run a resource's writers without sending, to learn what a revert would request and what would stop it."""
+"""Simulate an update, so that a plan can show which requests a revert sends and what would stop it.
+
+An approver should not approve a revert that is bound to fail. A dry run executes the same code as the real
+update, and sends its reads, but only validates its writes. For example, the dry run for a queue's
+`DelaySeconds` reports the operation `SetQueueAttributes`. If the request would be invalid, or the optional
+IAM check finds that it would be denied, the dry run returns a `Blocker` instead.
+"""
 
 from __future__ import annotations
 
@@ -35,12 +41,15 @@ class Blocker(NamedTuple):
     next_step: RefusalStep = RefusalStep.BY_HAND
 
     def to_removal(self) -> RemovalMethod:
-        """Return the refusal of a removal that this blocks."""
+        """Convert to the `RemovalMethod` that tells a plan why an undeclared value cannot be removed."""
         return RemovalMethod(cannot=self.reason, next_step=self.next_step)
 
 
 AccessCheck: TypeAlias = Callable[[UpdateContext, Callable[[str], str]], Blocker | None]
-"""Given a finished dry run and a redactor, returns why IAM will deny it, if so. It can add warnings."""
+"""Checks the IAM permissions for a finished dry run, given a function that redacts text.
+
+It returns why the requests would be denied, or None. It can also add warnings to the update.
+"""
 
 
 class DryRun(NamedTuple):
@@ -52,7 +61,10 @@ class DryRun(NamedTuple):
 
 
 class DryRunner:
-    """Runs the writers of one scanned resource. Each of their reads is sent once, as the scanner."""
+    """Simulates updates of one scanned resource.
+
+    Reads that an update needs are sent with the credentials of the scan, and cached across dry runs.
+    """
 
     def __init__(self, result: ResourceScanResult, check_access: AccessCheck | None = None) -> None:
         if result.read_context is None or result.resolved_baseline is None:
@@ -66,7 +78,7 @@ class DryRunner:
         self._read.prefetch_cache.invalidate()
 
     def run(self, desired: DesiredProperties) -> DryRun:
-        """Run the update that writes the drifted properties and their dependents."""
+        """Simulate the update of the drifted properties, and of the fields that must change with them."""
         complete = add_dependents(self._read.record.resource_type, desired, self._live)
         update = UpdateContext(
             self._read,
@@ -79,7 +91,11 @@ class DryRunner:
         return self.run_writer(update, apply_update)
 
     def run_writer(self, update: UpdateContext, write: Callable[[UpdateContext], None]) -> DryRun:
-        """Run any writer on an update that has a `DryRunSender`."""
+        """Call `write` with an update that has a `DryRunSender`, and return what it would send.
+
+        The result has a `blocker` instead if `write` is refused, withholds a property, makes no request, or
+        fails the IAM check.
+        """
         redact = partial(redact_update_text, update=update, baseline=self._baseline)
         try:
             write(update)
@@ -111,7 +127,11 @@ class DryRunner:
         return DryRun(tuple(operations), tuple(warnings))
 
     def find_blockers(self, desired: DesiredProperties) -> dict[str, Blocker]:
-        """Return, by name, the drifted properties that must be left out for the others to be written."""
+        """Find the drifted properties that prevent the update, so that the others can still be reverted.
+
+        Returns:
+            The blocker of each such property, by top-level name. Empty if the whole update can be sent.
+        """
         if not desired.drifted or not self.run(desired).blocker:
             return {}
 

@@ -1,7 +1,9 @@
-"""Find the live list element that corresponds to an expected one.
+"""Find the element of a live list that corresponds to an element of the expected list.
 
-An element with a key, such as a tag, is matched by that key. Any other is matched by its content, or else by
-its position if both lists have the same length.
+A revert keeps parts of a live element, such as a secret whose expected value is masked. AWS can reorder a
+list, so the position alone does not identify the element. For example, the expected tags are `[env, team]`
+and AWS returns `[team, env]`: the tag `team` is matched by its key. An element without a key is matched by
+its content, or else by its position if both lists have the same length.
 """
 
 from __future__ import annotations
@@ -31,7 +33,11 @@ class LiveElementFinder:
         self._index = ListIndex(live)
 
     def find(self, differ: ResourceDiffer, index: int) -> Any:
-        """Return the live element for `expected[index]`, or ABSENT. `differ` is narrowed to that element."""
+        """Return the live element that corresponds to `expected[index]`, or ABSENT if there is none.
+
+        `differ` must come from `narrow_to_element` for that index, so that it has the element's own rules for
+        comparison.
+        """
         value = self._expected[index]
         key_fields: list[str] = list(KEY_FIELDS)
         if isinstance(self._prop.spec.kind, KeyedList):
@@ -49,7 +55,10 @@ class LiveElementFinder:
         return ABSENT
 
     def _iter_candidates(self, value: Any) -> Iterator[Any]:
-        """A scalar's partner only supplies AWS's spelling of it, so the likeliest ones are enough."""
+        """Return the live elements that may match `value`, most likely first.
+
+        For a scalar, the search is cut short, because a match would only supply AWS's spelling of the value.
+        """
         candidates = self._index.iter_elements(value)
         if isinstance(value, Mapping | list):
             return candidates

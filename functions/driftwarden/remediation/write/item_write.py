@@ -1,7 +1,9 @@
-"""The part of a resource's update that one plan item stands for.
+"""Extract from a resource's update the part that belongs to one plan item.
 
-The planner computes the update once, as a `CompleteUpdate`, and the request builders get its properties. Each
-item can be selected alone, so it is described and judged by its own part of that update.
+The planner computes one update for the whole resource (`CompleteUpdate`). An approver can select single
+items, however, so the description and the warnings of an item must reflect only what that item writes. For
+example, an update restores a queue's `DelaySeconds` and shortens its `MessageRetentionPeriod`. Each gets its
+own `ItemWrite`, and only the second item warns that messages are deleted.
 """
 
 from __future__ import annotations
@@ -21,14 +23,14 @@ from driftwarden.remediation.write.desired import DesiredProperties
 
 @dataclass(frozen=True, repr=False)
 class ItemWrite:
-    """What one plan item writes. Contains secrets.
+    """The values that one plan item writes. Contains secrets.
 
     Attributes:
         live: All properties before the write.
-        change: The live value at the item's path, with the written one as `expected`. ABSENT removes or
-            resets it. The path is empty if a deleted attachment is put back.
-        dependents: The values that change with it.
-        replaced: The settings that AWS turns off, because the update sets another one in their place.
+        change: The item's path and live value, with the value to write as `expected`. ABSENT removes or
+            resets the value. The path is empty if a deleted resource, such as a bucket policy, is recreated.
+        dependents: The changes that AWS requires together with this one.
+        replaced: The settings that AWS turns off, because the update enables another setting in their place.
     """
 
     record: ResourceState
@@ -46,13 +48,14 @@ class ItemWrite:
         difference: Difference,
         index: EntryIndex,
     ) -> Self:
-        """Return the part of an update that undoes a difference.
+        """Return the part of an update that reverts `difference`.
 
-        The written value can differ from the expected one. For example, it keeps the live value of a masked
-        field, and the elements that other resources declare. All parts of an update share `index`.
+        The written value can differ from the expected value. For example, it keeps the live value of a masked
+        field, and the list elements that other resources declare. `index` caches the lookup of list elements,
+        so pass the same index for all items of an update.
         """
         if difference.parts:
-            return cls(record, live, difference)  # A compound is written exactly as expected.
+            return cls(record, live, difference)  # A finding of several properties is written as expected.
         path = difference.path
         after = get_element(record.resource_type, update.desired.values, path, index)
         before = ABSENT
@@ -68,12 +71,15 @@ class ItemWrite:
 
     @property
     def changes(self) -> list[Difference]:
-        """The item's own change, and each dependent one whose new value is known."""
+        """The item's own change, followed by its dependent changes, except those whose value AWS chooses."""
         return [self.change, *list_known_changes(self.dependents)]
 
     @cached_property
     def after(self) -> DesiredProperties:
-        """All properties after only this write. Putting back an attachment changes no live property."""
+        """All properties as they would be if only this item were reverted.
+
+        For a recreated resource, whose change has no path, these are just the live properties.
+        """
         changes = [change for change in self.changes if change.path]
         values = dict(self.live)
         for change in changes:
@@ -81,5 +87,5 @@ class ItemWrite:
         return DesiredProperties(values=values, drifted=frozenset(str(item.path[0]) for item in changes))
 
     def affects(self, path: PropertyPath) -> bool:
-        """Return whether the write changes something at, inside or around a path."""
+        """Return whether the item or a dependent change writes `path`, a field in it, or its parent."""
         return overlaps(path, [self.change.path, *(dependent.path for dependent in self.dependents)])

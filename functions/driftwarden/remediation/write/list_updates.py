@@ -1,7 +1,8 @@
-"""Update list properties through APIs that add and remove individual elements.
+"""Update list properties whose API adds and removes single elements instead of replacing the list.
 
-For example, a role should have the policies A and B, and has B and C. A is attached at once. The call that
-detaches C is returned, so that the caller can first add to the role's other lists.
+Additions are sent before removals, so that a workload does not lose access in between. For example, a role
+should have the managed policies A and B, and has B and C. A is attached at once. The call that detaches C is
+only returned, so that the caller can first restore the role's other lists, such as its inline policies.
 """
 
 from __future__ import annotations
@@ -20,7 +21,15 @@ from driftwarden.resources.spec.writes import ListWrite
 
 
 def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop) -> list[Callable[[], None]]:
-    """Add missing or changed elements, and return the calls that remove extra ones. Raises UpdateFailed."""
+    """Add the missing or changed elements of the list at `path`, and defer the removal of extra elements.
+
+    Returns:
+        The calls that remove the extra elements, for the caller to run later. Empty if a single API operation
+        takes both additions and removals, because that request has then been sent.
+
+    Raises:
+        UpdateFailed: A request failed, or the list has only extra elements and no way to remove them.
+    """
     missing, unexpected = _diff_elements(write, update, path)
     to_add = _serialize_elements(prop, missing)
     to_remove = _serialize_elements(prop, unexpected)
@@ -87,9 +96,10 @@ def _split_requests(write: ListWrite, elements: list[Any]) -> list[Any]:
 
 
 def _add_or_swap(write: ListWrite, update: UpdateContext, added: Any, extra: list[Any]) -> None:
-    """Send an addition.
+    """Add an element or a batch, making room for it if the list has reached its quota.
 
-    If the list is full, remove one of `extra` and try again. If that fails too, restore the removed element.
+    In that case, remove an entry of `extra` (the pending removals) and try again. If that fails too, restore
+    the removed entry.
     """
     try:
         _add(write, update, added)

@@ -1,6 +1,8 @@
-"""Send the requests of one plain write or tag write.
+"""Build and send the requests of a declared `Write` or `TagWrite`.
 
-API Gateway's update requests get their values as `patchOperations`.
+AWS update APIs take their values in different ways, and `Write.body` says which way applies. For example, two
+attributes of a resource have drifted. SQS takes both in one `SetQueueAttributes` request, while SNS needs one
+`SetTopicAttributes` request for each. API Gateway takes a list of `patchOperations`.
 """
 
 from __future__ import annotations
@@ -142,7 +144,11 @@ def _send_one(write: Write, update: UpdateContext, member: str, value: Any) -> N
 
 
 def send_request(write: Write, update: UpdateContext, params: Any, values: Mapping[str, Any]) -> None:
-    """Check, build and send one request, and wait for it. An empty finalized request is not sent."""
+    """Run the write's check, send one request, and wait until AWS has applied it if the write says so.
+
+    `params` identify the resource, and `values` are the fields to set, by dotted path. Nothing is sent if the
+    write's `finalize_request` returns an empty request.
+    """
     run_check(write, update)
     request: Mapping[str, Any] = build_request(update, write.operation, params, values)
     if write.finalize_request:
@@ -162,7 +168,11 @@ def run_check(write: Write | ListWrite | CustomWrite, update: UpdateContext) -> 
 
 @contextmanager
 def record_withheld(update: UpdateContext, *paths: str) -> Iterator[None]:
-    """Catch a request that is withheld for a mask or reference, and record it in `update.withheld`."""
+    """Catch `UpdateWithheld`, so that the other writes continue, and record it in `update.withheld`.
+
+    That error means that a request was not sent because it had a mask or an unresolved reference in place of
+    a real value. It is recorded for the top-level property of each drifted path in `paths`.
+    """
     try:
         yield
     except UpdateWithheld as error:
@@ -171,10 +181,10 @@ def record_withheld(update: UpdateContext, *paths: str) -> Iterator[None]:
 
 
 def build_patch_operations(pointer: str, desired: Any, live: Any) -> Iterator[PatchOperation]:
-    """Yield the operations that change `live` into `desired`.
+    """Yield the API Gateway patch operations that change `live` into `desired` at a JSON pointer.
 
-    None removes a value. Scalars are sent as strings. Lists are treated as sets, with additions first. Extra
-    map entries are removed, except nested objects that the baseline does not have.
+    None removes a value. Scalars are sent as strings. Lists are treated as sets, with additions first. Map
+    entries that only `live` has are removed, unless they are nested objects.
     """
     if desired == live:
         return

@@ -1,4 +1,9 @@
-"""Build the parameters of update requests."""
+"""Assemble the parameters of an update request from the resource's identifier and the values to write.
+
+Resource types declare request fields as dotted paths, but boto3 needs nested dicts. For example, the
+parameters `{"QueueUrl": url}` and the values `{"Attributes.DelaySeconds": "1"}` become
+`{"QueueUrl": url, "Attributes": {"DelaySeconds": "1"}}`.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Keep a revert within its plan: limit the desired values, check them, and detect side effects.
+"""Make sure that a revert changes what was approved, and nothing else.
 
-Suppose that `Tags.team` and `Tags.env` have drifted, and only the first is approved. `limit_to_paths` keeps
-the live `env`. Before the write, `find_plan_mismatch` checks that only `team` would change. After it,
+An API often replaces a whole property, although only a part of it was approved. Suppose that `Tags.team` and
+`Tags.env` have drifted, and Alice approves only `Tags.team`. `limit_to_paths` keeps the live `env` in the
+request. Before the write, `find_plan_mismatch` checks that only `team` would change. After the write,
 `find_side_effects` reports anything else that did change.
 """
 
@@ -36,11 +37,11 @@ from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
 
 def is_removal(difference: Difference, record: ResourceState) -> bool:
-    """Return whether undoing a difference needs the separate approval for removals.
+    """Return whether reverting a difference counts as a removal, which must be approved separately.
 
-    That applies to undeclared values and added children. If the resource was not read after its deploy
-    (`record.cdkd_capture`), it also applies to extra tags and attributes, because they may predate that
-    deploy.
+    That applies to values that the template does not declare, and to added child resources. It also applies
+    to extra tags and attributes if cdkd recorded no values after the last stack update (`record.cdkd_capture`
+    is None), because they may have been there before that update.
     """
     if difference.kind in (Kind.UNDECLARED, Kind.ADDITION):
         return difference.live is not ABSENT
@@ -52,7 +53,11 @@ def is_removal(difference: Difference, record: ResourceState) -> bool:
 
 
 def is_requested(finding: Finding, settings: ScanSettings) -> bool:
-    """Return whether an accept or revert covers a finding: it counts as drift, or its path is selected."""
+    """Return whether an accept or revert with these settings applies to a finding.
+
+    It does if the finding counts as drift, whatever its severity. Any other unsuppressed finding is included
+    if the user selected paths of its resource.
+    """
     is_selected = bool(settings.only.paths.get(finding.logical_id)) and not finding.suppression
     return is_selected or counts_as_drift(finding, replace(settings.policy, fail_on=None))
 
@@ -92,9 +97,10 @@ def _limit_value(live: Any, desired: Any, path: PropertyPath, selected: Collecti
 
 
 def list_written_paths(record: ResourceState, live: Properties, desired: Properties) -> list[PropertyPath]:
-    """Return the paths of the values and elements in which `desired` differs from `live`.
+    """Return the paths of the values and list elements in which `desired` differs from `live`.
 
-    No comparison rule is applied, so a rule that hides a difference cannot also hide a write.
+    The comparison is literal. The rules by which a scan tolerates a difference are not applied, so that they
+    cannot conceal a write.
     """
     alternates = get_type_rules(record.resource_type).alternate_names
     paths: list[PropertyPath] = []
@@ -108,14 +114,17 @@ def list_written_paths(record: ResourceState, live: Properties, desired: Propert
 
 
 def is_written(difference: Difference, written: Collection[PropertyPath]) -> bool:
-    """Return whether an update that changes the `written` paths undoes a difference."""
+    """Return whether an update that changes the `written` paths touches every path of a difference."""
     return all(overlaps(path, written) for path in difference.property_paths)
 
 
 def find_plan_mismatch(
     scanned: ResourceScanResult, desired: Properties, approved: Collection[PropertyPath]
 ) -> str:
-    """Return why writing `desired` would not change exactly the `approved` (redacted) paths, or ""."""
+    """Return a refusal unless writing `desired` would change exactly the `approved` paths, or else "".
+
+    The update must neither change another path nor miss an approved one. `approved` has redacted paths.
+    """
     record = scanned.record
     live = scanned.live or {}
 
@@ -149,10 +158,11 @@ def find_side_effects(
     after: Properties,
     written: Collection[PropertyPath],
 ) -> list[Difference]:
-    """Return the unmasked differences between two reads, outside the `written` paths.
+    """Return what changed between the reads `before` and `after` a write, apart from the `written` paths.
 
-    Comparison rules apply, so timestamps, revision ids and reordered sets are not side effects. Nor is an
-    empty text or list in place of no value, which a read can return as soon as a field applies again.
+    The differences are not redacted. They are found as in a scan, so timestamps, revision ids and reordered
+    sets do not count. Nor does an empty text or list in place of a missing value, which a read can return as
+    soon as the write makes a field applicable again.
     """
     alternates = get_type_rules(record.resource_type).alternate_names
     expected = list(written)

@@ -1,4 +1,9 @@
-"""Send the write requests of an update to AWS, or only validate them in a dry run."""
+"""Send the write requests of an update to AWS, or only validate them in a dry run.
+
+Not every write is idempotent, so botocore's automatic retries are turned off. A request is retried only after
+an error that proves that it had no effect. For example, `SetQueueAttributes` is retried after a throttling
+error. After a connection timeout it is not, and the result says that it may or may not have taken effect.
+"""
 
 from __future__ import annotations
 
@@ -88,13 +93,13 @@ class WriteOperation(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LiveSender:
-    """Sends the writes of one update.
+    """Sends the write requests of one update to AWS.
 
     Attributes:
         pause: Sleeps for a number of seconds.
-        check_stack: Called before each attempt. Raises StateError if a deploy has started.
-        advise: Says what to do about a denied request.
-        requests: Each attempt so far.
+        check_stack: Called before each attempt. Raises StateError if a stack update has started.
+        advise: Returns the advice to add to the error if IAM denies a request.
+        requests: Every attempt so far, including retries.
     """
 
     clients: Clients
@@ -165,7 +170,14 @@ class DryRunSender:
     def simulate(
         self, read_context: ReadContext, operation: WriteOperation, params: Mapping[str, Any], region: str
     ) -> Any:
-        """Validate a request, and return placeholders in the shape of its response. Raises UpdateFailed."""
+        """Validate a request against botocore's API model, and record it without sending it.
+
+        Returns:
+            A dummy response of the right shape, from which later requests can be built.
+
+        Raises:
+            UpdateFailed: The parameters are invalid, or botocore does not know the operation.
+        """
         api = read_context.access.clients.retrying_client(operation.service, region).meta.service_model
         if operation.name not in api.operation_names:
             raise UpdateFailed(f"the installed botocore does not know {operation.label}. Upgrade botocore")

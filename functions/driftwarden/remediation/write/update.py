@@ -1,7 +1,10 @@
-"""The context of one resource update. Every write to a live resource goes through it.
+"""The object through which a resource type's code updates a live resource.
 
-A type's writers get an `UpdateContext`. They ask it what `differs`, and send requests with `call`. The main
-call is the request that reads the resource itself, such as `GetQueueAttributes`.
+Every write goes through `UpdateContext.call`, so the safety checks and the dry run apply to all types alike.
+For example, the code for a queue asks whether `DelaySeconds` `differs`, and then calls `SetQueueAttributes`.
+If the request had the mask `***` in place of a secret, `call` would refuse to send it.
+
+A type's "main call" is the request that reads the resource itself, such as `GetQueueAttributes`.
 """
 
 from __future__ import annotations
@@ -33,16 +36,17 @@ from driftwarden.secrets.by_path.placeholders import find_new_placeholder, find_
 
 
 class UpdateContext(UpdateValues):
-    """The values and API access for updating one resource.
+    """The desired and live values of one resource, and the API access to update it.
 
     With a `DryRunSender`, reads are sent, writes are only validated, and nothing waits.
 
     Attributes:
-        safe_after_failure: Names of the lists that are still written after another write has failed.
-        withheld: Reason, by name, for each property skipped because it contains a mask or reference.
-        requests: The writes so far. Copies share the list.
-        warnings: What the requests do besides reverting. Copies share the list.
-        has_timed_out: Whether AWS was still applying a request when a wait ended.
+        safe_after_failure: Names of the list properties that are still written after another write fails.
+        withheld: The reason, by property name, for each property that is not sent because it has a mask or an
+            unresolved reference in place of a real value.
+        requests: The write requests so far. Copies of this object share the list.
+        warnings: Side effects of the requests, which the plan shows. Copies share this list too.
+        has_timed_out: Whether AWS was still applying a request when a wait timed out.
     """
 
     def __init__(
@@ -73,9 +77,10 @@ class UpdateContext(UpdateValues):
         self._needs_main_call = False
 
     def switch_declaration(self, spec: ResourceType) -> UpdateContext:
-        """Return a copy of a Cloud Control update that uses the service's API, as declared in `spec`.
+        """Return a copy of this update that calls the service's own API, as `spec` declares it.
 
-        The main call of `spec` is sent on first use.
+        This is for a resource that was read through Cloud Control, but has checks or writes that need the
+        service's API. The resource is read with the main call of `spec` when `get` first needs that response.
         """
         own = self.read_context
         other = copy.copy(self)
@@ -124,7 +129,10 @@ class UpdateContext(UpdateValues):
         return changed, sorted(live.keys() - desired.keys())
 
     def build_patch(self, stored: Properties) -> Sequence[Mapping[str, Any]]:
-        """Return the Cloud Control patch that reverts the drifted properties in the model `stored`.
+        """Return the JSON Patch with which Cloud Control reverts the drifted properties.
+
+        `stored` has the resource's properties as Cloud Control's `GetResource` returns them. Side effects of
+        the patch are added to `warnings`.
 
         Raises:
             UpdateNotSupported: AWS would reject the resulting model, or it would lack a write-only value.
@@ -144,7 +152,7 @@ class UpdateContext(UpdateValues):
         return patch.operations
 
     def fill(self, template: Any, **extra: Any) -> Any:
-        """Replace the placeholders in a request template. Keyword arguments define additional ones."""
+        """Fill in the placeholders of a request template, such as `{id}`. Keyword arguments define more."""
         read_context = self.read_context
         if extra:
             read_context = copy.copy(read_context)
@@ -195,13 +203,16 @@ class UpdateContext(UpdateValues):
         )
 
     def advise_on_denial(self, message: str) -> str:
-        """Return what to do about a denial that AWS reports for the last write, after accepting it."""
+        """Return advice for a write that AWS accepted, but later reported as denied with `message`.
+
+        Cloud Control reports denials that way, because its updates are asynchronous. A dry run returns "".
+        """
         if isinstance(self._sender, DryRunSender):
             return ""
         return self._sender.advise(self.requests[-1].action, message)
 
     def wait(self, condition: Callable[[UpdateContext], bool]) -> None:
-        """Poll the type's main call until the condition is true. Times out like `poll`."""
+        """Read the resource repeatedly until `condition` is true. A timeout is handled as in `poll`."""
 
         def refresh_and_check() -> bool:
             refresh_main_response(self.read_context)
@@ -212,7 +223,8 @@ class UpdateContext(UpdateValues):
     def poll(self, condition: Callable[[], bool]) -> bool:
         """Call `condition` until it returns true. Return False on timeout, and in a dry run.
 
-        A timeout is a failure only if another request must follow, so it is `call` that raises.
+        A timeout only sets `has_timed_out`, because AWS may still finish the update. It becomes an error if
+        another request must follow, in which case `call` raises.
         """
         if isinstance(self._sender, DryRunSender) or self.has_timed_out:
             return False

@@ -1,10 +1,12 @@
 """Merge an expected value into a live value, so that a revert changes as little as possible.
 
-For example, the baseline has the tag `team=a`. AWS has `team=b` and a tag that an AWS service wrote. The
-result has `team=a` and the service's tag. Where the baseline has only a mask, the live value stays.
+Writing the expected value as it is could destroy data. For example, the expected tags are `team=a`, and AWS
+has `team=b` and a tag that an AWS service wrote. The merged value has `team=a` and keeps the service's tag.
+Where the expected value is only a mask, the live value stays.
 
-A capture lists all that AWS returned after the deploy, so an extra live key is drift and is removed. A
-template omits the defaults, so against a template an extra key is usually left alone.
+What happens to a key that only AWS has depends on where the expected values come from. cdkd's "capture" has
+everything that AWS returned after the last stack update, so an extra key is drift and is removed. A template
+omits AWS's defaults, so an extra key may be a default and is usually kept.
 """
 
 from __future__ import annotations
@@ -33,13 +35,14 @@ from driftwarden.secrets.text.references import MASK
 
 @dataclass(frozen=True, slots=True)
 class MergeNotes:
-    """What a merge does not revert.
+    """The values that a merge did not revert, by reason, so that the plan can mention them.
 
     Attributes:
         service_tags: Keys of the tags that AWS services wrote.
-        possible_defaults: Redacted paths of the extra live values that stay, because there is no capture.
-        unknown_paths: Paths that keep their live value, because the expected one is masked or unresolved.
-        unrecoverable: Paths with neither a known expected value nor a live one.
+        possible_defaults: Redacted paths of the live values that the template omits. They are kept because
+            they may be AWS defaults.
+        unknown_paths: Paths that keep their live value, because the expected value is masked or unresolved.
+        unrecoverable: Paths with neither a known expected value nor a live value.
     """
 
     service_tags: list[str] = field(default_factory=list)
@@ -50,12 +53,15 @@ class MergeNotes:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class ValueMerger:
-    """Merges a value recursively, and adds what it keeps to `notes`. `path` is a path in the baseline.
+    """Merges an expected value into a live value recursively, and records in `notes` what it leaves alone.
+
+    The `path` argument of its methods locates a value in the baseline (the expected values).
 
     Attributes:
         ignored: The paths that keep their live value.
-        has_capture: Whether the expected value comes from a capture.
-        drop_extra_pairs: Whether a key-value list loses its extra elements even without a capture.
+        has_capture: Whether the expected value is what AWS returned after the last stack update, as cdkd
+            recorded it. Such a value is complete, so extra live keys are removed.
+        drop_extra_pairs: Whether a key-value list loses its extra elements even if `has_capture` is false.
         is_in_list: Whether the value is, or is inside, a list element.
     """
 
@@ -148,14 +154,14 @@ class ValueMerger:
         return self._merge_from_template(prop.get_child(name), value, (*path, name))
 
     def _select_key(self, prop: PropertyContext, key: str, live: Mapping[str, Any]) -> str:
-        """Return a baseline key as the reader spells it. A captured key need not have the schema's casing."""
+        """Return the casing in which to write an expected key. cdkd's can differ from the schema's."""
         name = prop.get_schema_name(key)
         if key in live or (self.has_capture and name not in live):
             return key
         return name
 
     def _merge_from_template(self, prop: PropertyContext, actual: Any, path: PropertyPath) -> Any:
-        """Use the template's value for a field that was not captured. Return ABSENT if there is none."""
+        """Merge the template's value for a field that cdkd did not record. Return ABSENT if there is none."""
         if not self.has_capture:
             return ABSENT
         declared = self.differ.template.get_value(prop)
@@ -166,9 +172,11 @@ class ValueMerger:
         return merger.merge(prop, mark_unknown_values(declared), actual, path)
 
     def _keeps_extra_keys(self, prop: PropertyContext, expected: Any) -> bool:
-        """Return whether to keep live-only keys. Without a capture, they may be AWS defaults.
+        """Return whether to keep the keys that only AWS has, because they may be defaults.
 
-        AWS adds no defaults to a policy, or to a document that it stores verbatim (`prop.has_exact_types`).
+        That is possible only if the expected value comes from a template. AWS adds no defaults to a policy,
+        or to a document that it stores verbatim (`prop.has_exact_types`). List elements never keep extra
+        keys.
         """
         if self.has_capture or self.is_in_list:
             return False
@@ -192,7 +200,11 @@ class ValueMerger:
     def _find_preserved_elements(
         self, prop: PropertyContext, expected: list[Any], live: list[Any]
     ) -> list[Any]:
-        """Return the extra live elements added by siblings, by AWS services, or by an unknown author."""
+        """Return the live list elements to keep although they are not expected.
+
+        These are elements that other resources declare, tags that AWS services wrote, and key-value pairs
+        that may be AWS defaults.
+        """
         own_elements = self.differ.remove_sibling_values(prop, expected, live)
         own_ids = set(map(id, own_elements))
         kept = [item for item in live if id(item) not in own_ids]
@@ -233,7 +245,10 @@ def _coerce_to_schema_type(prop: PropertyContext, text: str) -> Any:
 
 
 def _may_have_service_tags(prop: PropertyContext) -> bool:
-    """Match top-level tags, among which those of AWS services are preserved. Nested tags revert in full."""
+    """Return whether a property is the resource's own tags, where tags of AWS services must be kept.
+
+    Nested tag lists do not count, so they are reverted in full.
+    """
     return len(prop.path) == 1 and prop.is_resource_tags
 
 

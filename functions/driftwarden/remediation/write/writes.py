@@ -1,7 +1,11 @@
-"""Execute the writes that a resource type declares, in order, and collect their failures.
+"""Run all writes of one resource's update in a safe order, and collect their failures.
 
-A `ListWrite` adds and removes elements, a `TagWrite` sets and removes tags, and a `CustomWrite` runs a
-function. A plain `Write` calls one operation.
+One revert can need several API calls, and AWS has no transaction across them. For example, Alice deletes a
+role's inline policy and attaches a managed policy in its place. The update first restores the inline policy,
+and detaches the managed policy only if that succeeded.
+
+A resource type declares four kinds of write: a `Write` calls one operation, a `ListWrite` adds and removes
+elements, a `TagWrite` sets and removes tags, and a `CustomWrite` runs a function.
 """
 
 from __future__ import annotations
@@ -39,9 +43,10 @@ class _DeferredRemoval:
 
 
 def apply_update(update: UpdateContext) -> None:
-    """Execute the type's writes in declaration order.
+    """Send the writes that the resource type declares, in their order, or recreate a deleted resource.
 
-    A write that contains a mask or reference is skipped and recorded in `update.withheld`.
+    A write with a mask or an unresolved reference in place of a real value is skipped, and recorded in
+    `update.withheld`.
 
     Raises:
         UpdateFailed: A write failed. Earlier writes are not rolled back, and later ones are skipped unless
@@ -74,7 +79,7 @@ def _run_final_writes(update: UpdateContext) -> None:
 
 
 def _recreate(writes: Iterable[Write | CustomWrite], update: UpdateContext) -> None:
-    """Put back a deleted attachment, such as a bucket policy, with all its desired properties."""
+    """Recreate a deleted attachment, such as a bucket policy, with all its desired properties."""
     fields = {}
     for name, value in update.desired.items():
         if is_unset(value):
@@ -124,7 +129,10 @@ class _WriteSender:
         self._deferred.clear()
 
     def _attempt(self, write: AnyWrite, send: Callable[[], None]) -> None:
-        """Send a part of a write, unless an earlier failure rules it out. A withheld write is no failure."""
+        """Call `send` and collect its failure. After an earlier failure, skip it unless the write is exempt.
+
+        A request that is withheld because of a mask or reference does not count as a failure.
+        """
         if self.errors and not _is_safe_after_failure(write, self._update):
             return
         try:
@@ -174,7 +182,10 @@ def _defers_removals(write: AnyWrite) -> bool:
 
 
 def _run_service_checks(update: UpdateContext) -> None:
-    """Run the checks of the service requests that a Cloud Control handler sends on the caller's behalf."""
+    """Run the safety checks of the service's own writes before an update through Cloud Control.
+
+    The Cloud Control handler sends the same requests on the caller's behalf, so the same risks apply.
+    """
     for write in update.spec.writes:
         if isinstance(write, TagWrite):
             continue

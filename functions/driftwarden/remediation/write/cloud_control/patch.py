@@ -1,10 +1,12 @@
-"""Build the model that an update handler should receive, and the patch that produces it.
+"""Compute the properties that a Cloud Control update should result in, and the patch that produces them.
 
-A model is the JSON document with all properties of a resource. Cloud Control applies the patch to the current
-model, and passes the whole result to the type's handler. So even unchanged properties must be valid.
+Cloud Control calls the JSON document with all properties of a resource its "model". It applies the patch to
+the current model and passes the whole result to the handler, so even unchanged properties must be valid.
 
 The patch applies to `stored`, the model that `GetResource` returns. That can have other fields than `live`,
-which the scan read. The change from `live` to `desired` is therefore repeated on `stored`.
+which the scan may have read through the service's own API. The change from `live` to `desired` is therefore
+repeated on `stored`. For example, if `live` is `{A: 9}`, `desired` is `{A: 1}` and `stored` is
+`{A: 9, B: 2}`, the patch sets `A` to 1 and keeps `B`.
 """
 
 from __future__ import annotations
@@ -65,7 +67,7 @@ def build_patch(
         live: The properties from the scan, which may have used the service's API.
         desired: All properties as they should be, in the form of `live`.
         drifted: Names of the top-level properties to revert.
-        omitted: Dotted paths of the dependent fields that the model must not have.
+        omitted: Dotted paths of the fields to leave out, because they conflict with the reverted values.
         stored: The result of `GetResource`.
     """
     name = record.resource_type
@@ -167,7 +169,10 @@ class _ModelBuilder:
         return {**stored, **changed}
 
     def _reset(self, path: SchemaPath, stored: Any, notes: ModelNotes) -> Any:
-        """Return the default in place of a removed value, because many handlers keep what is omitted."""
+        """Return the default to write in place of a removed value, or ABSENT to leave the value out.
+
+        Many handlers keep the current value of an omitted property, so omitting it would revert nothing.
+        """
         default = next(filter(_is_known, self._iter_defaults(path)), ABSENT)
         if default is ABSENT or stored in (ABSENT, default) or path in self.omitted:
             return ABSENT

@@ -1,9 +1,12 @@
-"""Restore the write-only values of a Cloud Control model (all properties of a resource) from the template.
+"""Add a resource's write-only values to a Cloud Control update, so that the update does not erase them.
 
-`GetResource` omits them, so an update handler would take them to be removed. For each declared write-only
-value, the first case that applies decides:
+`GetResource` omits write-only values from the model (the document with all properties), so an update handler
+would treat them as removed. For example, a template declares a write-only API token, and only the resource's
+description is reverted. The update must still send the token.
 
-1. It must not be sent again, such as an optional password: it is left out.
+For each write-only value that the template declares, the first case that applies decides:
+
+1. It must not be sent again, like an optional password that may have been rotated: it is left out.
 2. It contains a create-only value: it is left out, with a warning.
 3. A service API returned it: that value is sent.
 4. The template's value is known: it is sent, with a warning.
@@ -36,11 +39,11 @@ _PASSWORD: Final = re.compile(r"Passwords?$")
 
 @dataclass(slots=True)
 class ModelNotes:
-    """What the plan must say about a model.
+    """The warnings and obstacles found while building the properties of a Cloud Control update.
 
     Attributes:
-        warnings: What the model has in addition to the reverted values.
-        unknown: Reason, by top-level name, for each value that is needed but unknown.
+        warnings: Side effects that the plan must show, such as a write-only value that is sent again.
+        unknown: The reason, by top-level property, for each write-only value that is needed but unknown.
     """
 
     warnings: list[UpdateWarning] = field(default_factory=list)
@@ -66,7 +69,10 @@ class WriteOnlyRestorer:
         self._paths = _select_write_only_paths(record, schema, handler)
 
     def restore(self, model: Model, current: Properties, notes: ModelNotes) -> None:
-        """Change `model` in place. Values in `current`, which a service API returned, take precedence."""
+        """Add the write-only values to `model` in place, and record warnings and unknown values in `notes`.
+
+        A value in `current`, which a service API returned, takes precedence over the template's value.
+        """
         for path in self._paths.unsendable:
             notes.warnings.append(
                 UpdateWarning(
@@ -153,7 +159,8 @@ def _restore_elements(elements: list[Any], declared: list[Any], path: SchemaPath
 def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
     """Return `resolved` with UNKNOWN in place of the declared values that it omits.
 
-    If `is_lossy`, text with a `?` is unknown too, because no live value shows which character was deployed.
+    `is_lossy` means that the template was returned with `?` in place of non-ASCII characters. Text with a `?`
+    is then unknown too, because no live value shows which character was deployed.
     """
     mark = partial(_mark_unknown, is_lossy=is_lossy)
     if isinstance(declared, Mapping) and isinstance(resolved, Mapping):
@@ -164,7 +171,7 @@ def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
         return list(map(mark, declared, resolved))
     if is_lossy and may_be_damaged(declared, ABSENT):
         return UNKNOWN
-    # The template has JSON text here. If it has a hidden part, the parsed document may be incomplete.
+    # The template has JSON text here. If a part of it is unknown, the parsed document may be incomplete.
     is_parsed = isinstance(declared, str) and isinstance(resolved, Mapping | list)
     if is_parsed and is_hidden(declared):
         return UNKNOWN
@@ -184,7 +191,7 @@ def _fill_missing(value: Any, *, fallback: Any) -> Any:
 
 
 def _find_element(item: Any, declared: list[Any], elements: list[Any]) -> Any:
-    """Return the element that corresponds to a declared one, or None if it was deleted.
+    """Return the element of `elements` that corresponds to the declared `item`, or None if it was deleted.
 
     Elements without a name are paired if each is the other's best match.
 
