@@ -32,11 +32,11 @@ from driftwarden.severity.risks import classify_update
 
 
 class Reason(NamedTuple):
-    """One reason for a warning. `rules` are the ids of the severity rules that say the same."""
+    """One reason for a warning. `severity_rules` are the ids of the severity rules that say the same."""
 
     text: str
     level: SeverityLevel | None = None
-    rules: tuple[str, ...] = ()
+    severity_rules: tuple[str, ...] = ()
 
     @classmethod
     def from_warning(cls, warning: UpdateWarning) -> Reason:
@@ -46,11 +46,11 @@ class Reason(NamedTuple):
     @classmethod
     def from_concern(cls, concern: Concern) -> Reason:
         """Convert a concern."""
-        return cls(concern.warning or concern.reason, rules=concern.rules)
+        return cls(concern.warning or concern.reason, severity_rules=concern.rules)
 
     def repeats(self, other: Reason) -> bool:
         """Return whether both describe the same consequence."""
-        return self.text == other.text or not set(self.rules).isdisjoint(other.rules)
+        return self.text == other.text or not set(self.severity_rules).isdisjoint(other.severity_rules)
 
 
 _LOST_VALUE: Final = Reason(

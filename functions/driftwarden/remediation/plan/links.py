@@ -16,7 +16,7 @@ from driftwarden.core.policy_copies import DOCUMENT
 from driftwarden.scan.evaluate.mentions import StackNames
 from driftwarden.scan.stack import StackScanDetails
 
-_HOLDERS: Final = ("Groups", "GroupName", "Roles", "RoleName", "Users", "UserName")
+_PRINCIPAL_PROPERTIES: Final = ("Groups", "GroupName", "Roles", "RoleName", "Users", "UserName")
 
 
 def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> dict[str, list[str]]:
@@ -32,7 +32,7 @@ def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> 
         record = records[name]
         if DOCUMENT not in record.properties:
             return {name}
-        targets = [record.properties.get(key) for key in _HOLDERS]
+        targets = [record.properties.get(key) for key in _PRINCIPAL_PROPERTIES]
         return {name, *(target.logical_id for target in names.list_named(targets, record))}
 
     @cache

@@ -58,7 +58,7 @@ class PartnerExclusion(StrEnum):
     MANAGED_POLICY = "a managed policy is attached again only if its own finding is requested"
     NOT_REMOVED = "it was changed rather than removed, which may be a separate edit"
     UNUSABLE_HISTORY = "the finding history, which shows who made each edit, could not be read"
-    OTHER_AUTHOR = "the two edits may have been made by different principals"
+    OTHER_PRINCIPAL = "the two edits may have been made by different principals"
     FOUND_APART = (
         "the two edits were found at different times, and it is not known whether one principal made both"
     )
@@ -312,7 +312,7 @@ def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> P
         # An earlier writer counts where no write is known to have set the value.
         writers = (*(first.writers or first.identities), *(second.writers or second.identities))
         if len({writer.key for writer in writers}) > 1:
-            return PartnerExclusion.OTHER_AUTHOR
+            return PartnerExclusion.OTHER_PRINCIPAL
         if _is_known(first) and _is_known(second):
             return None
     return _check_times(own, requested)

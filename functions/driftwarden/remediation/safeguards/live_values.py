@@ -28,9 +28,9 @@ from driftwarden.remediation.safeguards.deleted_resources import DeletionChecker
 from driftwarden.remediation.safeguards.model import Safeguard
 from driftwarden.remediation.safeguards.patterns import (
     list_denials,
+    loses_automation_marker,
     loses_blocking_field,
     loses_deny_statement,
-    loses_tool_marker,
 )
 from driftwarden.resources.registry import can_recreate, get_declared_properties, locate_in_parent
 from driftwarden.resources.skipped import is_skipped
@@ -55,7 +55,7 @@ _REPLACES: Final = Safeguard(
     "the stack may be left with neither the live value nor the missing resource that it may have replaced. "
     "Restore the declared resource first",
 )
-_HAS_TOOL_MARKER: Final = Safeguard(
+_HAS_AUTOMATION_MARKER: Final = Safeguard(
     "toolMarker",
     "the live value has a name or tag which suggests that other automation manages it",
     SeverityLevel.MEDIUM,
@@ -96,8 +96,8 @@ class LiveValueChecker:
         if is_removal and self._replaces_deleted_target(difference):
             yield _REPLACES
         yield from self._check_declared_warning(difference)
-        if loses_tool_marker(name, live, expected):
-            yield _HAS_TOOL_MARKER
+        if loses_automation_marker(name, live, expected):
+            yield _HAS_AUTOMATION_MARKER
 
     def _check_declared_warning(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguard that the resource type declares for this change of the property."""

@@ -22,7 +22,7 @@ _DENIAL: Final = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 """Matches the `path=value` of a field that blocks access without a visible policy statement."""
-_TOOL_MARKER: Final = re.compile(
+_AUTOMATION_MARKER: Final = re.compile(
     r"""k8s\.(?:aws|io)/ | kubernetes\.io/ | karpenter\.sh/ | heritage=external-dns | crossplane
     | terraform | pulumi | (?-i:\bDD_) | datadog | new[-_]?relic | dynatrace | autotag_ | custodian | \bc7n
     | FMManaged | control-?tower | quick-?setup
@@ -61,9 +61,9 @@ def gains_blocking_field(name: str, live: Any, expected: Any) -> bool:
     return _count_fields(_DENIAL, name, expected) > _count_fields(_DENIAL, name, live)
 
 
-def loses_tool_marker(name: str, live: Any, expected: Any) -> bool:
+def loses_automation_marker(name: str, live: Any, expected: Any) -> bool:
     """Return whether fewer fields name another tool after the revert, as when a `managed-by` tag goes."""
-    return _count_fields(_TOOL_MARKER, name, expected) < _count_fields(_TOOL_MARKER, name, live)
+    return _count_fields(_AUTOMATION_MARKER, name, expected) < _count_fields(_AUTOMATION_MARKER, name, live)
 
 
 def _count_fields(pattern: re.Pattern[str], name: str, value: Any) -> int:

@@ -36,7 +36,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.severity.policies import extract_statements, is_allow
 
-_LEFT_TO_TOOL_ROLE: Final = Safeguard(
+_LEFT_TO_AUTOMATED_ROLE: Final = Safeguard(
     "toolRole",
     "an ignore rule allows an automated role to change this property",
     SeverityLevel.MEDIUM,
@@ -149,7 +149,7 @@ class SafeguardFinder:
         if self._undoes_accepted_change(difference):
             found.append(_ACCEPTED)
         if difference.trusted_roles:
-            found.append(_LEFT_TO_TOOL_ROLE)
+            found.append(_LEFT_TO_AUTOMATED_ROLE)
         if self._writes_damaged_text(difference):
             found.append(_LOSSY_TEXT)
         if _is_detached(difference) and _is_grant(self._result.record):

@@ -39,7 +39,7 @@ from tests.support.tables import table
 PORT = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432}
 OWN, EVERYONE = "10.0.0.0/16", "0.0.0.0/0"
 POLICY = "arn:aws:iam::aws:policy/"
-OTHER_AUTHOR, FOUND_APART = PartnerExclusion.OTHER_AUTHOR, PartnerExclusion.FOUND_APART
+OTHER_PRINCIPAL, FOUND_APART = PartnerExclusion.OTHER_PRINCIPAL, PartnerExclusion.FOUND_APART
 WRAPPER = "AWS_LAMBDA_EXEC_WRAPPER"
 LAYER = "arn:aws:lambda:us-east-1:123456789012:layer:tracing:1"
 
@@ -92,9 +92,9 @@ def make_author(
     ("opened_by", "closed_by", "is_closed_first", "exclusion"),
     [
         (make_author("eve"), make_author("eve"), True, ""),
-        (make_author("eve"), make_author("ann"), False, OTHER_AUTHOR),
-        (make_author("eve", "ann"), make_author("eve", "ann"), False, OTHER_AUTHOR),
-        (make_author("eve", is_earlier=True), make_author("ann"), False, OTHER_AUTHOR),
+        (make_author("eve"), make_author("ann"), False, OTHER_PRINCIPAL),
+        (make_author("eve", "ann"), make_author("eve", "ann"), False, OTHER_PRINCIPAL),
+        (make_author("eve", is_earlier=True), make_author("ann"), False, OTHER_PRINCIPAL),
         (make_author("eve", is_earlier=True), make_author("eve"), True, FOUND_APART),
         (make_author("eve"), make_author("eve", has_gaps=True), True, FOUND_APART),
         (make_author("eve"), make_author("eve", certainty="resource only"), True, FOUND_APART),

@@ -25,7 +25,7 @@ from driftwarden.remediation.model.plan import (
 from driftwarden.remediation.plan.child_removal import plan_child_removal
 from driftwarden.remediation.plan.corrections import ValueRemoval
 from driftwarden.remediation.plan.policy_copies import find_copy_refusal, select_copies
-from driftwarden.remediation.plan.removal import find_removal_blocker, find_standing_refusal
+from driftwarden.remediation.plan.removal import find_removal_blocker, find_unconditional_refusal
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.children import Removal
@@ -154,7 +154,7 @@ def test_removal_does_not_create_the_parent_of_its_value() -> None:
     ],
 )
 def test_refusal_that_no_selection_lifts(fields: dict[str, Any], text: str) -> None:
-    refusal = find_standing_refusal(Difference(path=("P",), **fields))
+    refusal = find_unconditional_refusal(Difference(path=("P",), **fields))
     assert text in str(refusal)
     assert bool(refusal) is bool(text)
 
