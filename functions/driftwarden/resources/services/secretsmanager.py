@@ -184,7 +184,7 @@ ROTATION_SCHEDULE = ResourceType(
 TARGET_ATTACHMENT = ResourceType(
     name="AWS::SecretsManager::SecretTargetAttachment",
     # The registry schema lists secretsmanager:GetSecretValue for the read handler.
-    optional_read="it is stored in the secret's value, which the caller may not read",
+    optional_read="the attachment is stored in the secret's value, which the scan has no permission to read",
 )
 
 RESOURCE_POLICY = ResourceType(

@@ -123,6 +123,6 @@ def parse_s3_location(location: Any) -> dict[str, str]:
         bucket, _, key = location.removeprefix("s3://").partition("/")
         location = {"Bucket": bucket, "Key": key}
     if not (isinstance(location, Mapping) and location.get("Bucket") and location.get("Key")):
-        raise ValueUnavailable("it does not name an S3 bucket and key")
+        raise ValueUnavailable("the declared location does not name an S3 bucket and key")
     fields = {"ETag": location.get("Etag"), **location}
     return {name: str(fields.get(name) or "") for name in ("Bucket", "Key", "Version", "ETag")}

@@ -149,7 +149,7 @@ def _expand(given: ExpansionInput) -> Properties:
     skipped: set[str] = set()
     for path, operations in definition.iter_paths(_get_base_mode(declared)):
         if not operations and path != "/":
-            given.add_gap(("Resources",), "the definition has a path without methods")
+            given.add_gap(("Resources",), "the OpenAPI definition has a path without methods")
         for method, operation in operations.items():
             methods[f"{method}:{path}"] = get_or_unknown(_expand_method, definition, operation, skipped)
 

@@ -60,7 +60,7 @@ _CORS: Final = ("allowCredentials", "allowHeaders", "allowMethods", "allowOrigin
 def _expand_integration(definition: OpenApiDefinition, value: Any) -> dict[str, Any]:
     integration = convert_integration(definition.resolve(value), _INTEGRATION_DEFAULTS)
     if as_text(integration.get("Type")) not in ("AWS_PROXY", "HTTP_PROXY"):
-        raise ValueUnavailable("HTTP APIs do not support the integration type")
+        raise ValueUnavailable("the OpenAPI definition has an integration type that HTTP APIs do not support")
     return integration
 
 

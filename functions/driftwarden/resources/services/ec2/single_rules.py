@@ -168,7 +168,10 @@ def _find_egress_rule(response: Any, context: ResourceRead) -> Any:
     if rule not in (None, ABSENT):
         return rule
     if rule is None and has_unknown(pick_present(context.record.properties, *_TRAFFIC, *PEERS)):
-        raise NotAddressableError("it cannot be read by its id, and the template has an unknown value")
+        raise NotAddressableError(
+            "the security group rule cannot be read by its id, and cannot be found by its protocol, ports "
+            "and destination either, because one of those is unknown in the template"
+        )
     rules = flatten_permissions(_list_permissions(groups, "IpPermissionsEgress"), DESTINATIONS)
     return _select_rule(list(rules), context)
 

@@ -66,7 +66,10 @@ def _is_log_delivery_policy(policy: Child, read: ChildRead) -> bool:
 
 def _get_acl_skip_reason(properties: Properties) -> str:
     if _get_canned_grants(properties) is None:
-        return "the grants of the declared AccessControl are unknown"
+        return (
+            "Driftwarden does not know which grants the declared AccessControl creates, so it cannot tell "
+            "which grants were added"
+        )
     return ""
 
 
