@@ -169,7 +169,7 @@ def list_labels(alert: AlertDocument) -> list[str]:
             "a stack operation failed",
             ["notices"],
         ),
-        (STACK_NOTICE, None, "notice", "new", "coverageLost notice", ["notices"]),
+        (STACK_NOTICE, None, "notice", "new", "Reduced coverage notice", ["notices"]),
         (PROBLEM, [], "fleet", "new", "a region is denied", ["problems"]),
         (
             replace(
