@@ -1,4 +1,9 @@
-"""Models of the items of a revert plan. Each changes or removes one value, and is redacted."""
+"""The items of a revert plan. Each item changes or removes one value, and contains only redacted data.
+
+For example, a `PlannedChange` sets a queue's `DelaySeconds` from 9 back to 1, and a `PlannedRemoval` takes
+away a tag that the template does not declare. An item also carries what an approver needs to judge it, such
+as its severity and its warnings. Items are stored in plans, so their field names are JSON keys.
+"""
 
 from __future__ import annotations
 
@@ -39,9 +44,9 @@ class ItemKey(NamedTuple):
 
 
 class DependentChange(ExtensibleModel):
-    """A value that must change together with a plan item.
+    """A value that must change together with a plan item, such as a table's capacity with its billing mode.
 
-    `to` is omitted if the value is removed. Both sides are omitted if AWS chooses the new value.
+    `to` is omitted if the value is removed. Both `from` and `to` are omitted if AWS chooses the new value.
     """
 
     path: PrintedPath
@@ -69,24 +74,27 @@ class DependentChange(ExtensibleModel):
 
 
 class PlanItem(ExtensibleModel):
-    """A change or removal that can be selected by its path.
+    """One change or removal in a plan, which can be selected by its path. The names below are its JSON keys.
 
-    `severity`, `rule`, `reason`, `wording` and `summary` are those of its finding, as is `isStricter`.
-    `summaryLead` is the start of `summary`, if parentheses follow it.
-    `pastTitle` is that title once the edit is undone, if it differs.
-    Only plans up to 0.12.0 have `ratesWrite`. With it, `severity` and `reason` are those of the write.
-    With `isOwnerUnknown`, `reason` also says that another stack may declare the value.
-    `fields` are the parts that the write changes in a list, an object or a long value, one line for each.
+    `severity`, `rule` (the id of a severity rule), `reason`, `wording`, `summary` and `isStricter` are copied
+    from the finding that the item undoes. They describe the edit, and not the revert.
+    `summaryLead` is the part of `summary` before its parentheses, if it has any.
+    `pastTitle` is the title to show once the edit is undone, if that differs.
+    `ratesWrite` is only in plans up to 0.12.0. It means that `severity` and `reason` describe the revert.
+    `isOwnerUnknown` means that another stack may declare the value. `reason` then says so too.
+    `fields` has one line for each part that the revert changes in a list, an object or a long value.
     `details` are further notes about the written value.
-    `effects` are the consequences of the write that need no warning.
-    `warnings` are the reasons of its warning that have no severity. The plan's `risks` are the others.
-    `markReason` is the one of these that explains the item's mark. The warning starts with it.
-    `safeguard` says why the item is applied only if its own path is selected.
-    `safeguardKinds` names all its safeguards, also if that path is selected.
-    `concern` says why a gate request for a stack leaves it out, and `concernKind` on what evidence.
-    `dependents` are applied with the item.
-    `follow_ups` are the steps, each ending in its command, without which the item does not take effect.
-    `writtenHash` stands for the value that a change really writes, which can keep parts of the live one.
+    `effects` are the ordinary consequences of the revert, which need no warning.
+    `warnings` are the item's warnings that have no severity. Those with a severity are in the plan's `risks`.
+    `markReason` is the warning that explains `reopensAccess` or `restarts`. It is shown first.
+    `safeguard` says why a revert of a whole stack or resource skips the item. It is empty if the item was
+    selected by its own path.
+    `safeguardKinds` names all safeguards that apply to the item, even if it was selected by its own path.
+    `concern` says why the approval gate reverts the item only if its finding's id is requested, and
+    `concernKind` says how strong the evidence for that is.
+    `dependents` are the other values that change together with the item.
+    `followUps` are the manual steps, each ending in its command, without which the revert has no effect.
+    `writtenHash` is a hash of the value that is really written, which can keep parts of the live value.
     """
 
     path: PrintedPath
@@ -125,7 +133,10 @@ class PlanItem(ExtensibleModel):
 
     @property
     def masked_hash(self) -> str:
-        """Hash of the real values that the item overwrites, if it masks any. Unkeyed, so never store it."""
+        """A hash of the real values that the item overwrites, or "" if the item masks none.
+
+        It shows whether a secret changed after planning. It has no key, so never store it.
+        """
         return self._masked_hash
 
     @classmethod
@@ -143,7 +154,7 @@ class PlanItem(ExtensibleModel):
 
     @property
     def rating(self) -> Severity:
-        """The severity with its rule, and with the finding's reason if the item has that."""
+        """The severity of the edit that the item undoes. In plans up to 0.12.0, its reason may be empty."""
         level = self.severity or SeverityLevel.MEDIUM
         if self.rates_write:
             return Severity(level=level, rule=self.rule, reason="")
@@ -157,7 +168,7 @@ class PlanItem(ExtensibleModel):
 
     @property
     def mark(self) -> str:
-        """What a subject says about the write, such as `REOPENS ACCESS`, or ""."""
+        """The label `REOPENS ACCESS` or `RESTARTS` if the revert may undo incident response, or else ""."""
         if self.reopens_access:
             return Mark.REOPENS_ACCESS.value
         if self.restarts:
@@ -191,7 +202,10 @@ class PlanItem(ExtensibleModel):
         return len(SeverityLevel)
 
     def is_selected(self, logical_id: str, selector: ResourceSelector | None) -> bool:
-        """Return whether a selector applies this item. None selects nothing."""
+        """Return whether a revert with this selector writes the item. A None selector selects nothing.
+
+        An item with a `safeguard` must be named by its own path. Selecting its resource is not enough.
+        """
         if selector is None:
             return False
         if self.safeguard:
@@ -202,17 +216,18 @@ class PlanItem(ExtensibleModel):
 class PlannedChange(PlanItem):
     """One value before (`from`) and after (`to`) the revert. An omitted side means the value is absent.
 
-    The path is empty if a deleted attachment is put back.
+    The path is empty if the item recreates a deleted resource, such as a bucket policy.
     """
 
 
 class RefusalStep(StrEnum):
-    """The next step for a value that is not reverted.
+    """Which advice to show after the reason why a value is not reverted.
 
     Attributes:
-        IN_REASON: The reason of the refusal ends with it.
-        OWN_REVERT: Only the deployment lacks a permission, so revert it with your own.
-        BY_HAND: Undo the edit by hand, or accept it. A type's own reason can name another step.
+        IN_REASON: None, because the reason already says what to do.
+        OWN_REVERT: Run the revert with your own credentials, because only Driftwarden's role lacks a
+            permission.
+        BY_HAND: Undo the edit manually or accept it, unless the reason names another step.
     """
 
     IN_REASON = "inReason"
@@ -221,7 +236,7 @@ class RefusalStep(StrEnum):
 
 
 class RemovalMethod(NamedTuple):
-    """How a value is removed and with what consequences, or why it cannot be."""
+    """How an undeclared value is removed and with what consequences, or why it `cannot` be removed."""
 
     how: str = ""
     cannot: str = ""
@@ -233,7 +248,8 @@ class RemovalMethod(NamedTuple):
 class PlannedRemoval(PlanItem):
     """One undeclared value, with the removal method (`how`) or the reason it must stay (`cannot`).
 
-    `to` is given if the earlier or initial value takes its place. `nextStep` goes with `cannot`.
+    `to` is given if the value is reset to its earlier or initial value instead of being removed. `nextStep`
+    selects the advice that follows `cannot`.
     """
 
     how: str

@@ -1,4 +1,9 @@
-"""The per-resource jobs of a revert, and their results."""
+"""Split a revert plan into one job per resource, and describe each job's result.
+
+A plan lists changes and removals separately, and a user may select only some of them. For example, a plan
+resets a queue's `DelaySeconds` and removes an added tag. If both are selected, one `RevertJob` holds both, so
+that the queue is read, updated and verified as one unit, with one `RevertResult`.
+"""
 
 from __future__ import annotations
 
@@ -19,19 +24,21 @@ STATE_CHANGED_REASON: Final = (
     "nothing was sent, because the resource matches the stack's state. However, the state was written since "
     "the plan was made and may no longer have the planned values. Check the resource's live values"
 )
-"""Reason for a resource that is no longer drifted, possibly because the drift was accepted meanwhile."""
+"""The reason for a resource whose drift is gone, but may have been accepted rather than undone."""
 _STATUS_ORDER: Final = tuple(RevertStatus)
 """From best to worst."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RevertResult:
-    """The redacted result for one resource.
+    """The redacted result of reverting one resource.
 
-    `remaining` lists the values that still differ. If a deploy may have overlapped the revert, it is empty,
-    and `unverified_paths` names the plan items among them. `follow_ups` are those of the applied plan items.
-    `is_in_progress` means that AWS reported an update that had not finished.
-    `has_new_id` means that the resource was put back under another physical id.
+    Attributes:
+        remaining: The values that still differ. Empty if a stack update may have run during the revert.
+        unverified_paths: In that case, the paths of the plan items that still differ, without their values.
+        follow_ups: The manual steps that the applied items need before they take effect.
+        is_in_progress: AWS reported that the update had not finished.
+        has_new_id: The resource was recreated, and now has another physical id than the stack recorded.
     """
 
     logical_id: str
@@ -45,7 +52,7 @@ class RevertResult:
     has_new_id: bool = False
 
     def add_note(self, status: RevertStatus, text: str) -> Self:
-        """Return the result with `text` added to its reason, and the worse of the two statuses."""
+        """Return a copy with `text` appended to its reason, and the worse of the two statuses."""
         worst = max(self.status, status, key=_STATUS_ORDER.index)
         return replace(self, status=worst, reason=join_reasons([self.reason, text]))
 
@@ -74,7 +81,7 @@ class RevertJob:
         return [item for item in planned if item.path_segments in self.paths]
 
     def drop_items(self, paths: Collection[PropertyPath]) -> Self:
-        """Return the job without the items at these paths. A step or a removal that ends empty is dropped."""
+        """Return the job without the items at these paths. `step` or `removal` is None if no item remains."""
         step = self.step
         removal = self.removal
         if step:
@@ -95,7 +102,13 @@ class RevertJob:
 def build_jobs(
     plan: PlanContent, only: ResourceSelector | None, removals: ResourceSelector | None
 ) -> list[RevertJob]:
-    """Return one job per selected resource, sorted by logical id. A None selector selects nothing."""
+    """Return one job for each resource that has a selected item, sorted by logical id.
+
+    Args:
+        plan: The plan to carry out.
+        only: Selects the changes, which restore expected values. None selects nothing.
+        removals: Selects the undeclared values to remove. None selects nothing.
+    """
     jobs: dict[str, RevertJob] = {}
     for step in plan.resources:
         name = step.logical_id

@@ -1,4 +1,8 @@
-"""The status of one resource's revert."""
+"""The status of one resource's revert, as stored in results and shown in reports.
+
+For example, a queue's revert is `reverted` once a read returns the expected value, and `changedSincePlanned`
+if it was skipped because someone edited the queue again after the plan was made.
+"""
 
 from __future__ import annotations
 

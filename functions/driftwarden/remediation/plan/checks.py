@@ -1,6 +1,8 @@
-"""Check whether a write to one resource must be refused, or raises a concern.
+"""Check whether a write to one resource must be refused, or needs a deliberate request.
 
-A concern, such as "the revert loses data", makes the gate leave the write out of a request for a whole stack.
+A concern is a reason to think that a revert may do harm, such as "the revert loses data". For example, to
+shorten a queue's retention again deletes messages. The approval gate leaves a write with a concern out of a
+request for a whole stack, and reverts it only if its finding's id is requested.
 """
 
 from __future__ import annotations
@@ -37,7 +39,10 @@ _ACCESS_TAG_RULE: Final = "C-TAGABAC"
 
 
 class ResourceChecks:
-    """The checks of one scanned resource, which share their reads. `only` is what the revert selects."""
+    """The safety checks for reverting one scanned resource, which share a cache of their AWS reads.
+
+    `only` is the selection of resources and paths to revert.
+    """
 
     def __init__(
         self,
@@ -53,11 +58,11 @@ class ResourceChecks:
         self.safeguards = SafeguardFinder(result, scanner, self.deletions, only)
 
     def is_selected_by_path(self, difference: Difference) -> bool:
-        """Return whether the scan selects a difference by its own path."""
+        """Return whether the revert names a difference's own path, and not only its resource or stack."""
         return self.only.names(self.result.record.logical_id, difference.printed_path)
 
     def find_missing_attachment(self) -> str:
-        """Return a refusal if a write needs a deleted attachment that is not selected too, or ""."""
+        """Return a refusal if this resource needs a deleted resource that is not selected too, or ""."""
         recreation = find_recreation(self.result.record.resource_type)
         if recreation is None:
             return ""
@@ -70,7 +75,7 @@ class ResourceChecks:
         return ""
 
     def find_undeployed_grant(self, difference: Difference) -> str:
-        """Return a refusal if a write grants access that only an import declared, or ""."""
+        """Return a refusal if a write may grant access that was imported but never deployed, or ""."""
         return find_import_refusal(self.scanner, self.result.record, difference, self._may_grant)
 
     def _may_grant(self, difference: Difference) -> bool:
@@ -85,7 +90,10 @@ class ResourceChecks:
         return any(is_written or item.mark for item in concerns if item.kind is not ConcernKind.DATA_LOSS)
 
     def find_concern(self, write: ItemWrite, safeguards: Sequence[Safeguard]) -> Concern | None:
-        """Return the most important concern about a write, if it has any."""
+        """Return the most important reason to think that a write may do harm, or None.
+
+        Reopening access ranks first, and then a restart. `safeguards` are those already found for the write.
+        """
         concerns = [
             Concern(item.reason, Mark.REOPENS_ACCESS, warning=item.consequence, rules=item.restates)
             for item in safeguards

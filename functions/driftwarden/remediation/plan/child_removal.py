@@ -1,8 +1,10 @@
-"""Plan the removal of an added policy or child resource.
+"""Plan the deletion of a policy or child resource that someone added outside any stack.
 
-An `Addition` is a child that no stack declares, such as a subscription to a topic. Its `collection` declares
-how such children are listed and removed. `collection.removal` is either the requests to send, or a text that
-says why they are never removed.
+For example, someone subscribes an email address to an SNS topic. No update of the topic's properties removes
+the subscription, so it needs an `Unsubscribe` request of its own.
+
+The scan reports such a child as an `Addition`. Its `collection.removal` is either the requests to send, or a
+text that says why such children are never removed.
 """
 
 from __future__ import annotations
@@ -23,7 +25,10 @@ from driftwarden.scan.resource.additions import Addition
 
 
 def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRunner) -> RemovalMethod:
-    """Return how an addition is removed, or why it cannot be."""
+    """Return the API operations that would delete an added child resource, or why it cannot be deleted.
+
+    The requests are only tried in a dry run.
+    """
     removal = addition.collection.removal
     reason = find_missing_removal(addition.collection, addition.child)
     if reason or isinstance(removal, str):

@@ -1,7 +1,9 @@
-"""Find what one write may cause: the reasons of its warning, and its ordinary effects.
+"""Collect what one write of a revert may cause, and deduplicate it into warnings and ordinary effects.
 
-The resource's type, the safeguards and the severity rules can all know of the same consequence. It then
-becomes one reason, in the words of the first of them, and with the highest severity.
+The resource type's declaration, the safeguards and the severity rules can each report the same consequence.
+For example, a safeguard and a severity rule both report that removing a `Deny` statement allows access again.
+The approver should read that once, so the first source in that order supplies the wording, and the highest of
+their severities is used.
 """
 
 from __future__ import annotations
@@ -32,7 +34,10 @@ from driftwarden.severity.risks import classify_update
 
 
 class Reason(NamedTuple):
-    """One reason for a warning. `severity_rules` are the ids of the severity rules that say the same."""
+    """One statement in a write's warning.
+
+    `severity_rules` are the ids of the severity rules that say the same, by which duplicates are recognized.
+    """
 
     text: str
     level: SeverityLevel | None = None
@@ -40,7 +45,7 @@ class Reason(NamedTuple):
 
     @classmethod
     def from_warning(cls, warning: UpdateWarning) -> Reason:
-        """Convert a warning of the resource's type, or of a request."""
+        """Convert a warning that the resource type declares, or that the dry run of a request produced."""
         return cls(warning.text, warning.level, warning.restates)
 
     @classmethod
@@ -66,14 +71,15 @@ _TEMPLATE_MISMATCH: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Consequences:
-    """What a write may cause.
+    """What one write of a revert may cause.
 
     Attributes:
-        safeguards: Those that keep the write out of a revert of a whole stack.
-        concern: Why the gate needs the finding's id, if it does.
-        reasons: The reasons of its warning.
-        effects: The consequences that need no warning.
-        mark_reason: The text of the one among `reasons` that explains the concern's mark, if it has one.
+        safeguards: The reasons to skip the write unless it is selected by its own path.
+        concern: Why the approval gate makes the write only if its finding's id is requested, or None.
+        reasons: The statements of its warning.
+        effects: The ordinary consequences, which need no warning.
+        mark_reason: The text among `reasons` that explains the label `REOPENS ACCESS` or `RESTARTS`, if the
+            write has such a label.
     """
 
     safeguards: Sequence[Safeguard]
@@ -86,7 +92,14 @@ class Consequences:
 def assess_write(
     checks: ResourceChecks, write: ItemWrite, warnings: Sequence[UpdateWarning], *, is_removal: bool
 ) -> Consequences:
-    """Judge a write. `warnings` are those that its properties do not show, such as those of its requests."""
+    """Return the safeguards, warnings and ordinary effects of one write.
+
+    Args:
+        checks: The checks of the written resource.
+        write: One plan item's part of the resource's update.
+        warnings: Further warnings that cannot be derived from the properties, such as those of the dry run.
+        is_removal: Whether the write takes away an undeclared value.
+    """
     change = write.change
     found = checks.safeguards.list_all(write)
     safeguards = [item for item in found if not item.is_note]
@@ -100,11 +113,12 @@ def assess_write(
     if loses_masked_value(checks.result, change, change.expected):
         reasons.append(_LOST_VALUE)
     ratings = []
-    # Only a concern considers an element's list: narrowing a range adds a rule, but allows nothing more.
+    # The severity rules see a list element alone, so rate it only if the whole list raised a concern. For
+    # example, narrowing a CIDR range adds a security group rule, but allows nothing more.
     if concern or not change.parent or change.kind is Kind.ADDITION:
         ratings = list(_iter_ratings(write))
 
-    # A concern is worded for any type, so it is a reason only if nothing more exact explains it.
+    # A concern has generic wording, so it becomes a warning only if nothing more specific explains it.
     is_explained = bool(
         reasons
         or ratings
@@ -116,7 +130,7 @@ def assess_write(
         effects.append(concern.warning)
     elif concern and not is_explained:
         reasons.append(Reason.from_concern(concern))
-    # A mismatch is about the finding, so it is a plain sentence if the write has a reason of its own.
+    # A template mismatch describes the finding, not the write, so it is only a note beside other warnings.
     if change.kind is Kind.TEMPLATE_MISMATCH and not is_removal:
         if is_explained:
             effects.append(_TEMPLATE_MISMATCH)
@@ -129,7 +143,7 @@ def assess_write(
     if not (concern and concern.mark):
         return Consequences(safeguards, concern, reasons, effects)
 
-    # The other reasons can be about something else, such as a restart, and must not hide that of the mark.
+    # A label such as REOPENS ACCESS needs its explanation, even if the other reasons are unrelated to it.
     general = Reason.from_concern(concern)
     mark_reason = next(filter(general.repeats, reasons), general)
     if mark_reason not in reasons:
@@ -138,7 +152,7 @@ def assess_write(
 
 
 def _iter_ratings(write: ItemWrite) -> Iterator[Reason]:
-    """Yield what the severity rules say about the written values."""
+    """Rate the written values with the severity rules, as if the revert were itself an edit."""
     changes = write.changes
     if not write.change.path:  # A deleted attachment is put back with all its properties.
         properties = mapping_or_empty(write.change.expected)
@@ -160,7 +174,10 @@ def _iter_ratings(write: ItemWrite) -> Iterator[Reason]:
 
 
 def _merge_reasons(reasons: Sequence[Reason], ratings: Sequence[Reason]) -> list[Reason]:
-    """Return each consequence once. Ratings do not replace each other, because a rule has several texts."""
+    """Return each consequence once, with the highest severity that any source gave it.
+
+    `ratings` are not deduplicated among themselves, because one severity rule can have several texts.
+    """
     merged: list[Reason] = []
     for reason in reasons:
         if not any(map(reason.repeats, merged)):

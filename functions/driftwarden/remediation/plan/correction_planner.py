@@ -1,7 +1,8 @@
-"""Plan the corrections that remove undeclared values, such as an added tag, from a resource's properties.
+"""Work out how to remove an undeclared value from a resource's properties, or why that is impossible.
 
-Each correction is tried in a dry run. The resulting `RemovalMethod` says `how` the value is removed, or why
-it `cannot` be.
+AWS has no uniform way to unset a value. For example, an added tag can be removed, but a load balancer's
+attribute can only be set back to its default. Each candidate change of the properties (a correction) is tried
+in a dry run. The resulting `RemovalMethod` says `how` the value is removed, or why it `cannot` be.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ class RemovalAttempt:
 
 
 class CorrectionPlanner:
-    """Plans the corrections that remove undeclared values from one resource's properties."""
+    """Plans how to remove undeclared values from one resource's properties, using dry runs."""
 
     def __init__(
         self,
@@ -87,7 +88,7 @@ class CorrectionPlanner:
         self.runner = runner
 
     def plan_replacement(self, target: Difference) -> RemovalAttempt:
-        """Plan a correction that overwrites a value with its earlier or initial one, `target.expected`."""
+        """Plan to overwrite an undeclared value with its earlier or initial value, `target.expected`."""
         correction = ValueReplacement(self.record.resource_type, target.path, target.expected)
         trial = self._simulate(correction)
         if reason := self._find_held_data(target, trial.desired):
@@ -96,7 +97,7 @@ class CorrectionPlanner:
         return self._build_attempt(correction, trial, how)
 
     def plan_unset(self, difference: Difference) -> RemovalAttempt:
-        """Plan a correction that takes a value out of its property, or else writes its default."""
+        """Plan to remove an undeclared value from its property, or else to write its default."""
         change = _wrap_element(difference, self.record.resource_type)
         prop = get_property(self.record.resource_type, change.path)
         removed = change.live
@@ -132,9 +133,10 @@ class CorrectionPlanner:
     def find_conflicts(
         self, corrections: Mapping[PropertyPath, ValueRemoval | ValueReplacement]
     ) -> dict[PropertyPath, RemovalMethod]:
-        """Return refusals for corrections, last first, until the rest can be applied together.
+        """Return refusals, by path, for the removals that are possible alone but not all together.
 
-        For example, each of two egress rules can be removed, but not both.
+        For example, each of two egress rules can be removed, but not both. Removals are refused from the last
+        to the first, until a dry run of the rest succeeds.
         """
         refused = {}
         remaining = list(corrections)
@@ -214,7 +216,10 @@ def _drop_service_tags(tags: Any, record: ResourceState) -> Any:
 
 
 def _wrap_element(difference: Difference, resource_type: str) -> Difference:
-    """Express an element's difference as that of a collection that contains only this element."""
+    """Convert the difference of one list or map element into a difference of the whole list or map.
+
+    The new difference's values contain only that element. Any other difference is returned unchanged.
+    """
     if difference.parent is None or not has_elements(get_property(resource_type, difference.path[:-1])):
         return difference
 

@@ -1,4 +1,9 @@
-"""Corrections that take undeclared values out of a resource's properties. Their values are not redacted."""
+"""Take undeclared values out of a resource's properties, to get the properties that a revert writes.
+
+A correction is one such change to the properties in memory. For example, a `ValueRemoval` drops an added tag
+from `Tags`, and a `ValueReplacement` sets an undeclared `DelaySeconds` back to 5. Corrections hold unredacted
+values, so they are never stored in a plan.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +50,7 @@ class ValueRemoval:
 
 @dataclass(frozen=True, slots=True)
 class ValueReplacement:
-    """Overwrites an undeclared value or attribute."""
+    """Overwrites an undeclared value or attribute with its earlier or initial value."""
 
     resource_type: str
     path: PropertyPath

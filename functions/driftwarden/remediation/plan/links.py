@@ -1,8 +1,11 @@
-"""Find the drifted resources that are linked with reverted ones, because one names the other.
+"""Find drifted resources that are linked to reverted resources, because one refers to the other.
 
-An edit can span two resources. For example, a function joins a VPC, and its role gets the policy for that.
+An edit can span two resources. For example, someone moves a function into a VPC, and gives its role the
+policy for that. Reverting only the role would break the function, so the plan must mention the function's
+drift.
 
-An IAM policy also has the links of its roles, because the CDK declares a role's permissions that way.
+An IAM policy also has the links of its roles, because the CDK declares a role's permissions as a separate
+policy resource.
 """
 
 from __future__ import annotations
@@ -20,7 +23,11 @@ _PRINCIPAL_PROPERTIES: Final = ("Groups", "GroupName", "Roles", "RoleName", "Use
 
 
 def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> dict[str, list[str]]:
-    """Map the logical id of each linked resource with an open finding to the other reverted resources."""
+    """Map each resource with unsuppressed drift to the reverted resources that it is linked to.
+
+    Two resources are linked if a declared or drifted value of one refers to the other. All resources are
+    given by logical id, and a resource without links is omitted.
+    """
     records = scan.state.records
     context = scan.scanner.context
     names = StackNames(records, context.region, context.account_id or "")

@@ -1,17 +1,19 @@
-"""Complete a request for findings, so that it undoes the whole edit.
+"""Add related findings to a revert request, so that it undoes a whole edit instead of half of it.
 
-A rule that is widened gives two findings: a wide rule was added, and the declared one is missing. To undo
-only the first leaves no rule. The second is its partner. A partner is one of:
+For example, widening a security group rule gives two findings: a wide rule was added, and the declared rule
+is missing. Reverting only the first would leave no rule at all. The second finding is called its partner. A
+partner is one of:
 
-1. An expected value that the requested one may have replaced (see `safeguards/replacements.py`).
-2. A value that the resource's type couples with it, such as a table's capacity with its billing mode.
-3. A value that the same switch took away, such as the authorizer and the scopes of a route that was opened.
+1. An expected value that the requested value may have replaced (see `safeguards/replacements.py`).
+2. A value that only works together with the requested value, such as a table's capacity and billing mode.
+3. A value that was dropped by the same change of a setting, such as the authorizer and the scopes of a route
+   whose authorization was turned off.
 
-A partner joins the request only if one scan found both values, or one known author wrote both. It never joins
-if it may be containment or another person's change. The partners of a partner do not join.
+A partner is added only if one scan found both values, or CloudTrail shows that one principal wrote both. It
+is never added if it may be incident response or another person's change. Partners of partners are not added.
 
-A request for a stack has all values already. It leaves out a put-back that fails the same test.
-`coverage.py` words the result for the approver.
+A request for a whole stack already includes every finding. There, the same test decides whether a missing
+value is restored (`guard_separate_put_backs`). `coverage.py` words the result for the approver.
 """
 
 from __future__ import annotations
@@ -45,11 +47,14 @@ from driftwarden.severity.revert_concerns import may_be_containment
 
 Planner: TypeAlias = Callable[[StackScanDetails], PlanContent]
 HistoryLoader: TypeAlias = Callable[[], FindingHistory]
-"""Returns a stack's history. Scanners write it, so it can only exclude. Raises PublishError if unusable."""
+"""Returns a stack's finding history, or raises PublishError if that is unusable.
+
+A compromised scanner could forge the history, so it is used only to exclude partners, never to find them.
+"""
 
 
 class PartnerExclusion(StrEnum):
-    """Why a partner does not join. Each value is a clause that follows "because"."""
+    """Why a related finding is not added to a revert request. Each value is a clause after "because"."""
 
     ACCEPTED = "that drift was accepted"
     IGNORED = "an ignore rule suppresses that drift"
@@ -79,13 +84,15 @@ _SUPPRESSION_EXCLUSIONS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Partner:
-    """A finding that may belong to the same edit as a requested one.
+    """A finding that may belong to the same edit as a requested finding.
 
     Attributes:
-        is_coupled: The two values only work together. Otherwise, `requested` may have replaced this one.
-        is_widened: `requested` allows all that this deleted resource did, so restoring it reopens nothing.
-        exclusion: Why it does not join the request. None if it joins.
-        guard: The safeguard or concern of its write, if that excludes it.
+        is_coupled: The two values only work together. If False, the value of `requested` may have replaced
+            the value of `finding`.
+        is_widened: `finding` is a deleted security group rule, and `requested` is a wider form of it.
+            Restoring the rule therefore allows no new access.
+        exclusion: Why `finding` is not added to the request. None if it is added.
+        guard: The text of the safeguard or concern that excludes it, if `exclusion` is `GUARDED`.
     """
 
     finding: Finding
@@ -105,14 +112,17 @@ class Partner:
 
 @dataclass(frozen=True, slots=True)
 class CompletedRequest:
-    """The requested findings with their partners. A finding can be the partner of several."""
+    """The requested findings, with the other findings that may belong to the same edits (their partners).
+
+    A finding appears in `partners` once for each requested finding that it is related to.
+    """
 
     requested: Sequence[Finding]
     partners: Sequence[Partner] = ()
 
     @property
     def added(self) -> list[Finding]:
-        """The findings that join the request, sorted by id."""
+        """The related findings that are reverted although they were not requested, sorted by id."""
         by_id = {partner.finding.id: partner.finding for partner in self.partners if not partner.exclusion}
         return [by_id[finding_id] for finding_id in sorted(by_id)]
 
@@ -128,13 +138,15 @@ def complete_request(
     create_plan: Planner,
     load_history: HistoryLoader,
 ) -> CompletedRequest:
-    """Find the partners of the requested findings, and decide which of them join.
+    """Find the findings that may belong to the same edits as those requested, and decide which to revert too.
 
     Args:
         requested: Findings of `scan`.
         scan: A fresh scan of the whole stack, without a selection.
-        create_plan: Plans the revert of a scan. No text of its dry runs is kept.
-        load_history: Called only if there is a partner.
+        create_plan: Plans the revert of a scan. It is used for trial plans, which show whether a related
+            finding can be reverted safely. No text of their dry runs is kept.
+        load_history: Returns the finding history, which shows who made each edit and when it was found.
+            Called only if there is a related finding.
     """
     partners = list(_iter_partners(requested, scan))
     if not partners:
@@ -146,9 +158,11 @@ def complete_request(
 
 
 def list_unguarded_put_backs(plan: PlanContent, scan: StackScanDetails) -> list[Finding]:
-    """Return the removed values that may be containment, although their items have no concern.
+    """Return the removed values that a plan restores without a safeguard or concern, despite a risk.
 
-    For example, to put back a closed source allows nothing more while an intruder's rule admits everyone.
+    The risk is that someone removed the value to contain an incident. For example, a responder removes a
+    source CIDR from a security group while an intruder's rule admits everyone. Restoring that CIDR allows
+    nothing new at that moment, so its item has no concern.
     """
     index = PlanIndex(plan)
     put_backs = []
@@ -163,7 +177,12 @@ def list_unguarded_put_backs(plan: PlanContent, scan: StackScanDetails) -> list[
 def guard_separate_put_backs(
     plan: PlanContent, scan: StackScanDetails, load_history: HistoryLoader
 ) -> PlanContent:
-    """Give a safeguard to each put-back of a stack's plan that only looks replaced by another edit."""
+    """Keep a whole stack's plan from restoring a value that may have been removed to contain an incident.
+
+    A missing value and an added value look like one replacement, but can be two edits: an intruder adds a
+    security group rule, and a responder removes another. The item that restores the missing value gets a
+    safeguard unless the history suggests that both were one edit, or its own path was selected.
+    """
     findings = {ItemKey(item.logical_id, item.path): item for item in scan.report.findings}
     unguarded = {
         ItemKey(item.logical_id, item.path)
@@ -199,7 +218,7 @@ def _exclude_by_history(partners: Sequence[Partner], load_history: HistoryLoader
         history = load_history()
     except PublishError:
         return _exclude(partners, lambda _: PartnerExclusion.UNUSABLE_HISTORY)
-    # A suppressed finding is here because its acceptance or rule can end before the next scan.
+    # Include suppressed findings, because their acceptance or ignore rule may have expired since that scan.
     tracked = {history.get_id(finding): finding for finding in (*history.suppressed, *history.open_findings)}
     return _exclude(partners, lambda partner: _check_history(partner, tracked))
 
@@ -240,7 +259,11 @@ def _is_other_setting(requested: Finding, other: Finding) -> bool:
 
 @fall_back_to(lambda *_: [])
 def list_coupled(finding: Finding, others: Iterable[Finding], scan: StackScanDetails) -> list[Finding]:
-    """Return those of `others` that only work together with a finding. All are findings of `scan`."""
+    """Return those of `others` whose values depend on a finding's value, or on which that value depends.
+
+    The resource type declares such dependencies, as between a table's billing mode and its capacity. All
+    findings must come from `scan`.
+    """
     declaration = get_declaration(finding.resource_type)
     live = next((item.live for item in scan.results if item.record.logical_id == finding.logical_id), None)
     if not declaration or live is None:
@@ -258,7 +281,7 @@ def list_coupled(finding: Finding, others: Iterable[Finding], scan: StackScanDet
 def _iter_couplings(
     declaration: ResourceType, live: Properties
 ) -> Iterator[tuple[Sequence[str], Sequence[str]]]:
-    """Yield dotted paths, with those that are coupled to them."""
+    """Yield pairs of dotted paths: some properties, and the properties that must be reverted with them."""
     # A value that AWS derives needs no write.
     dependencies = [item for item in declaration.dependencies if item.on and item.value is not UNKNOWN]
     for item in dependencies:
@@ -296,7 +319,11 @@ def _check_finding(partner: Partner, scan: StackScanDetails) -> PartnerExclusion
 
 
 def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> PartnerExclusion | None:
-    """Exclude a partner unless one known author wrote both values, or one scan found both."""
+    """Return why two findings may be separate edits, or None if the history suggests that they are one.
+
+    They count as one edit if one known principal wrote both values. If the principals are not known, they
+    count as one edit if the same scan found both, unless that was the first scan.
+    """
     own = tracked.get(partner.finding.id)
     requested = tracked.get(partner.requested.id)
     if own is None and requested is None:
@@ -309,7 +336,7 @@ def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> P
     first = own.attribution.author
     second = requested.attribution.author
     if first and second and first.identities and second.identities:
-        # An earlier writer counts where no write is known to have set the value.
+        # If no write is known to have set the live value, compare the principals of the earlier writes.
         writers = (*(first.writers or first.identities), *(second.writers or second.identities))
         if len({writer.key for writer in writers}) > 1:
             return PartnerExclusion.OTHER_PRINCIPAL
@@ -319,16 +346,20 @@ def _check_history(partner: Partner, tracked: Mapping[str, TrackedFinding]) -> P
 
 
 def _is_known(author: Author) -> bool:
-    """A write to another part of the resource may only be the one record that has arrived."""
+    """Return whether CloudTrail's records are complete, and attribute this property to a principal.
+
+    A record of a write to another part of the resource is not enough, because the record of the real edit may
+    not have arrived yet.
+    """
     return not author.has_gaps and any(writer.certainty != "resource only" for writer in author.writers)
 
 
 def _check_times(own: TrackedFinding, requested: TrackedFinding) -> PartnerExclusion | None:
-    # The partner's value can be as new as the requested one, and continue an older edit.
+    # The partner may have drifted earlier, and only changed again together with the requested value.
     is_older = own.timeline.first_seen < requested.timeline.first_seen
     if is_older or own.timeline.found_at != requested.timeline.found_at:
         return PartnerExclusion.FOUND_APART
-    # A first scan finds all old drift at once. A partial one does not set `is_initial`.
+    # A first scan finds all old drift at once. A partial scan does not set `is_initial`.
     if own.timeline.is_initial or own.attribution.edited_after is None:
         return PartnerExclusion.FIRST_SCAN
     return None
@@ -337,7 +368,7 @@ def _check_times(own: TrackedFinding, requested: TrackedFinding) -> PartnerExclu
 def _check_writes(
     request: CompletedRequest, scan: StackScanDetails, create_plan: Planner
 ) -> CompletedRequest:
-    """Exclude the partners that a trial plan refuses or guards."""
+    """Exclude the related findings that a trial plan refuses, or that need a review of their own."""
     if not request.added:
         return request
 
@@ -355,7 +386,7 @@ def _check_writes(
 
 
 def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
-    """Return the partner, excluded if the trial plan refuses or guards its write."""
+    """Return the partner, with an `exclusion` if the trial plan refuses its write or calls for caution."""
     if partner.exclusion:
         return partner
     item = trial.find_item(partner.finding)

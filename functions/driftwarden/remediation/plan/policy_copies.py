@@ -1,10 +1,11 @@
-"""Revert some copies of a policy that has several targets, and leave the others alone.
+"""Revert an inline policy in some of its roles, without touching its copies in the other roles.
 
-An `AWS::IAM::Policy` with two roles has two targets. IAM stores a separate copy of the document in each role.
+An `AWS::IAM::Policy` with two roles is stored by IAM as two separate copies, which can be edited separately.
+For example, if only the copy in `role/web` is selected, an edit of the copy in `role/job` must stay.
 
-A difference in a copy names its `target`, such as `role/web`. Any other, such as a role that lost the policy,
-has an empty one. A revert writes one document, which it builds from the first selected copy. Another copy is
-reverted with it only if it needs the same document.
+A difference within a copy names that principal in `target`. Any other difference, such as a role that lost
+the policy, has an empty `target`. A revert writes one document, which it builds from the first selected copy.
+Another copy is reverted with it only if that copy needs the same document.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ _NO_DOCUMENT: Final = (
 
 
 def select_copies(result: ResourceScanResult, selected: Sequence[Difference]) -> ResourceScanResult:
-    """Return the result from which the selected differences are planned, written and verified.
+    """Narrow an inline policy's scan result to the roles, users or groups that have a selected difference.
 
-    Its read context skips the copies that have no selected difference. The result of any other resource is
-    returned as it is.
+    Planning, writing and verifying then skip the policy's other copies. The result of any other kind of
+    resource is returned unchanged.
     """
     if not result.copies or result.read_context is None:
         return result
@@ -55,7 +56,11 @@ def select_copies(result: ResourceScanResult, selected: Sequence[Difference]) ->
 def find_copy_refusal(
     result: ResourceScanResult, difference: Difference, selected: Sequence[Difference]
 ) -> str:
-    """Return why a difference cannot be reverted together with the other selected ones, or ""."""
+    """Return why a difference of an inline policy cannot be reverted with the `selected` differences, or "".
+
+    A revert writes the same document to each selected role, user or group. It refuses a copy that needs
+    another document, and refuses to restore a lost copy if no unedited document is known.
+    """
     if not result.copies:
         return ""
     first_target = next((item.target for item in selected if item.target), "")

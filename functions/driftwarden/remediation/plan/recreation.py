@@ -1,6 +1,8 @@
-"""Put back a deleted attachment, as an update of a resource that has no live properties.
+"""Prepare a deleted attachment so that the planner can recreate it like an ordinary update.
 
-An attachment is a resource that only adds something to another one, such as a bucket policy.
+An attachment is a resource that only adds something to another resource. For example, a deleted bucket policy
+is restored by `PutBucketPolicy`, the same request that updates it. The planner can therefore treat the policy
+as a resource whose live properties are empty.
 """
 
 from __future__ import annotations
@@ -16,9 +18,11 @@ from driftwarden.secrets.resolve.baseline import resolve_baseline
 
 
 def prepare_recreation(result: ResourceScanResult, scanner: ResourceScanner) -> ResourceScanResult:
-    """Give a deleted attachment its declared values as baseline. Other results are unchanged.
+    """Return a scan result from which a deleted attachment, such as a bucket policy, can be recreated.
 
-    cdkd's capture is not used, because it can contain a manual edit.
+    Its live properties are empty, and its expected values are those of the template. The values that cdkd
+    read back after the last stack update are not used, because they can contain a manual edit. The result is
+    unchanged if the resource exists, cannot be recreated, or may never have been deployed.
     """
     record = result.record
     # A deleted resource has `live` only if it has already been prepared.

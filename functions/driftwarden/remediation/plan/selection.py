@@ -1,4 +1,9 @@
-"""Select findings from a finished scan, and look up what a plan does with them."""
+"""Narrow a finished scan to the requested findings, and look up what a plan does with a finding.
+
+A revert request is planned from a scan of the whole stack, because related drift must be visible. For
+example, if only a queue's `DelaySeconds` is requested, `select_resources` and `select_paths` reduce that scan
+to this value without reading AWS again. `PlanIndex` then tells which findings the resulting plan undoes.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,7 @@ def select_resources(scan: StackScanDetails, only: ResourceSelector) -> StackSca
 
 
 class PlanIndex:
-    """The writes of a plan, by the finding that they undo."""
+    """Looks up whether a plan undoes, overwrites or leaves a finding's value."""
 
     def __init__(self, plan: PlanContent) -> None:
         self._items: dict[ItemKey, PlanItem] = {}
@@ -53,18 +58,22 @@ class PlanIndex:
         return self._items.get(ItemKey(finding.logical_id, finding.path))
 
     def undoes(self, finding: Finding) -> bool:
-        """Return whether a finding has its own item, or is undone as the dependent of another."""
+        """Return whether the plan undoes a finding, by its own item or as a dependent change of another."""
         dependents = self._dependents.get(finding.logical_id, ())
         return bool(self.find_item(finding)) or any(_restores(change, finding) for change in dependents)
 
     def overwrites(self, finding: Finding) -> bool:
-        """Return whether another item's dependent changes a finding's live value, to whichever value."""
+        """Return whether a dependent change of an item overwrites a finding's value, with any new value."""
         dependents = self._dependents.get(finding.logical_id, ())
         return overlaps(finding.path, [parse_printed_path(change.path) for change in dependents])
 
 
 def _restores(change: DependentChange, finding: Finding) -> bool:
-    """A dependent gets a value that AWS accepts, which need not be the expected one."""
+    """Return whether a dependent change undoes a finding.
+
+    A dependent change writes a value that AWS accepts with the reverted value, which need not be the expected
+    value. If AWS chooses the new value itself, the finding counts as undone.
+    """
     if not is_within(finding.path, [parse_printed_path(change.path)]):
         return False
     is_derived = not {"from_", "to"} & change.model_fields_set

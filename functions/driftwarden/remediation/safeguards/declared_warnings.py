@@ -1,4 +1,9 @@
-"""Find which of the warnings, effects and refusals that a resource type declares apply to an update."""
+"""Find which of a resource type's declared warnings, effects and data losses apply to one update.
+
+Each type in `resources/services/` declares what changing a property can cause, often only in one direction.
+For example, lowering a queue's `MessageRetentionPeriod` deletes older messages, and raising it does not. This
+module evaluates those declarations against the live properties and those that the revert would write.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,11 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
 
 
 def list_replacement_warnings(write: ItemWrite) -> list[UpdateWarning]:
-    """Return a warning for each changed property that the registry schema cannot always update in place."""
+    """Return a warning for each written property whose change may require replacing the resource.
+
+    The source is `conditionalCreateOnlyProperties` in the CloudFormation registry schema. A revert only
+    updates in place, so AWS may reject such a write.
+    """
     declared = get_declared_properties(write.record.resource_type)
     names = write.after.drifted - {
         dependent.path[0] for dependent in write.dependents if len(dependent.path) == 1

@@ -1,4 +1,9 @@
-"""Keep a revert from pointing at a deleted resource of the stack."""
+"""Refuse a revert that would make a resource refer to a deleted resource of the same stack.
+
+For example, someone deletes a dead-letter queue and points the main queue's `RedrivePolicy` at a new queue.
+Restoring the declared policy would replace a working reference with a broken reference, so the deleted queue
+must be recreated first.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +27,12 @@ from driftwarden.scan.settings import SnapshotComparer
 
 
 class DeletionChecker:
-    """Checks that the resources which a value names still exist, such as the queue in a redrive policy.
+    """Checks that the resources which a value refers to still exist, such as the queue in a redrive policy.
 
-    It reads each of them once, because a scan of selected resources may not have read it.
+    It reads each such resource from AWS once, because a scan of selected resources may have skipped it.
 
     Attributes:
-        unread: The logical ids of the resources whose read failed.
+        unread: The logical ids of the resources whose read failed. They count as existing.
     """
 
     def __init__(self, scanner: ResourceScanner, compare_snapshot: SnapshotComparer | None = None) -> None:
@@ -41,7 +46,10 @@ class DeletionChecker:
         self._reads: dict[str, ReadResult] = {}
 
     def find_refusal(self, record: ResourceState, difference: Difference) -> str:
-        """Return why `difference.expected` must not be written, or "". Only new mentions count."""
+        """Return a refusal if `difference.expected` adds a reference to a deleted resource, or else "".
+
+        A reference that the live value already has does not count, because the revert does not make it worse.
+        """
         after = self._count_mentions(difference.expected, record)
         before = self._count_mentions(difference.live, record)
         deleted = [name for name in sorted(after - before) if self.is_deleted(name)]

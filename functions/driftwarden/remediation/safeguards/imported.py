@@ -1,10 +1,11 @@
-"""Keep a revert from granting access that only an import declared.
+"""Prevent privilege escalation through a resource import followed by a revert.
 
-An import records a template without applying it, so it needs no right to change the resource. Source:
-https://docs.aws.amazon.com/AWSCloudFormation/latest/UserGuide/resource-import.html
+A CloudFormation import records a template without applying it, so the importer needs no permission to change
+the resource. Source: https://docs.aws.amazon.com/AWSCloudFormation/latest/UserGuide/resource-import.html
 
 For example, someone imports a role with a template that adds an admin policy. A scan reports the policy as
-missing, and a revert would attach it. So the stack's events must show that a deploy applied the value.
+missing, and a revert would attach it with Driftwarden's permissions. Such a write is therefore refused unless
+the stack's events show that CloudFormation really applied the value.
 """
 
 from __future__ import annotations
@@ -40,10 +41,16 @@ _REFUSAL: Final = (
 def find_import_refusal(
     scanner: ResourceScanner, record: ResourceState, write: Difference, grants: Callable[[Difference], bool]
 ) -> str:
-    """Return why a write may grant access that was never deployed, or "".
+    """Return a refusal if a write may grant access that only an imported template declares, or else "".
 
-    A value was deployed if CloudFormation created the resource, or an update after its import changed it.
-    `grants` rates the write. Events are read only if it returns True.
+    A value counts as deployed if CloudFormation created the resource, or if a stack update after the import
+    changed the value. If the stack's events cannot be read, the write is refused too.
+
+    Args:
+        scanner: The scanner of the resource's stack.
+        record: The resource to write to.
+        write: The difference whose `expected` value would be written.
+        grants: Returns whether a write may grant access. The events are read only if it returns True.
     """
     origins = [*_iter_own_origins(record, write), *_iter_attribute_origins(scanner, record, write)]
     try:
@@ -131,7 +138,10 @@ def _was_deployed(scanner: ResourceScanner, record: ResourceState, path: Propert
 
 
 def _shows_value(version: Any, path: PropertyPath) -> TypeGuard[Properties]:
-    """Return whether an event has all of a property. A hidden part may equal any other value."""
+    """Return whether a stack event shows the whole top-level property of `path`, with no part masked.
+
+    A masked part could equal any value, so such an event cannot prove that the value changed.
+    """
     return isinstance(version, Mapping) and not has_masked(version.get(str(path[0])))
 
 

@@ -1,7 +1,8 @@
-"""Find the reasons not to take away a live value in a revert of a whole stack or resource.
+"""Find signs that a live value is needed, so that a revert of a whole stack or resource should keep it.
 
-The value may deny access, belong to another stack or tool, replace a missing resource, or carry traffic.
-For example, a policy that was attached to a role by hand may stand in for a declared one that was deleted.
+The value may deny access, belong to another stack or to automation, replace a missing resource, or carry
+traffic. For example, a role's declared policy was deleted, and Alice attached another policy to keep the
+application running. Detaching her policy would cause an outage, so that removal gets a `Safeguard`.
 """
 
 from __future__ import annotations
@@ -65,7 +66,10 @@ _HAS_AUTOMATION_MARKER: Final = Safeguard(
 
 
 class LiveValueChecker:
-    """Checks whether the live values of one resource may be needed. `only` is what the revert selects."""
+    """Checks whether the live values that a revert would take away from one resource may be needed.
+
+    `only` is the revert's selection. It shows whether the same revert also recreates a deleted resource.
+    """
 
     def __init__(
         self,
@@ -81,7 +85,10 @@ class LiveValueChecker:
         self._missing_child_cache: dict[ChildCollection, bool] = {}
 
     def iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
-        """Yield the safeguards against losing the live value, in order of precedence. Only one is used."""
+        """Yield each reason to keep a difference's live value, most important first.
+
+        A plan shows only the first reason, but stores the kinds of all of them.
+        """
         name = ".".join(map(str, difference.path))
         live = difference.live
         expected = difference.expected
@@ -158,7 +165,11 @@ class LiveValueChecker:
             yield from self._check_declared_elements(prop, difference.path)
 
     def _check_declared_elements(self, prop: PropertyContext, path: PropertyPath) -> Iterator[Safeguard]:
-        """Yield a safeguard for each missing element, such as a rule, that any stack declares separately."""
+        """Yield a safeguard for each separately declared element of this list that is missing in AWS.
+
+        For example, a stack declares an `AWS::EC2::SecurityGroupIngress` whose rule the group no longer has.
+        The extra rule at `path` may be that rule after an edit, so removing it would delete the resource.
+        """
         record = self._result.record
         context = self._scanner.context
         siblings = list_owning_siblings(record, context, prop)
@@ -180,12 +191,12 @@ class LiveValueChecker:
             yield replace(_REPLACES, consequence=consequence)
 
     def _is_other_element(self, sibling: ResourceState, path: PropertyPath) -> bool:
-        """Return whether a resource was edited in place, and is now another element than that at `path`."""
+        """Return whether a sibling resource still exists in AWS, as a list element that is not at `path`."""
         element = locate_in_parent(sibling.resource_type, self._deletions.read_live(sibling) or {})
         return element is not None and element.path != path
 
     def _is_put_back(self, sibling: ResourceState) -> bool:
-        """Return whether the revert restores a deleted resource. The removal then waits for it."""
+        """Return whether this revert also recreates a deleted resource, which happens before any removal."""
         name = sibling.logical_id
         return self._only.names(name, ()) and can_recreate(sibling) and self._deletions.is_deleted(name)
 
@@ -202,10 +213,11 @@ class LiveValueChecker:
         return False
 
     def _replaces_deleted_target(self, difference: Difference) -> bool:
-        """Return whether the value may stand in for one that names a deleted resource.
+        """Return whether the live value may stand in for a declared value that refers to a deleted resource.
 
-        For example, a role's managed policy was deleted, so a revert cannot attach it again. An added inline
-        policy may replace it. The lists to which other resources can add all count as related.
+        For example, a role's managed policy was deleted, so a revert cannot attach it again, and an added
+        inline policy may be its replacement. All lists to which other resources can add elements, such as a
+        role's `Policies` and `ManagedPolicyArns`, are therefore checked together.
         """
         record = self._result.record
         shared = {prop.name for prop in list_shared_lists(record)}

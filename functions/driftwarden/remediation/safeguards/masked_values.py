@@ -1,4 +1,9 @@
-"""Detect a revert that overwrites or writes a value which the plan masks, so the approver cannot see it."""
+"""Detect a revert that overwrites or writes a secret, which the approver cannot judge because it is masked.
+
+For example, a function's `API_KEY` variable was rotated manually. A revert would destroy what may be the only
+copy of the new key, and restore the old key, which may have leaked. The plan shows only masks, so it has to
+warn of both.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +16,11 @@ from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN
 
 
 def loses_masked_value(result: ResourceScanResult, difference: Difference, written: Any) -> bool:
-    """Return whether a live value that the plan masks is neither in `written` nor a referenced secret."""
+    """Return whether writing `written` destroys a masked live value of which Driftwarden knows no copy.
+
+    A value is not lost if `written` contains it too, or if a dynamic reference of the resource resolves to
+    it.
+    """
     finding = result.redact(difference)
     shown = {*iter_strings(finding.live)}
     if not any(MASK in text for text in shown):
@@ -24,7 +33,7 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
 
 
 def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
-    """Return whether the revert writes a masked or referenced secret that the resource does not have."""
+    """Return whether the revert writes a secret that the live value lacks, such as a rotated password."""
     shown = {*iter_strings(result.redact(difference).expected)}
     new = {*iter_strings(difference.expected)} - {*shown, *iter_strings(difference.live), *difference.path}
     return bool(new) and any(MASK in text or REFERENCE_PATTERN.search(text) for text in shown)

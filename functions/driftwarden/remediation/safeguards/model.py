@@ -1,4 +1,8 @@
-"""The safeguard, which keeps a value out of a bulk revert: one that selects a whole stack or resource."""
+"""Define `Safeguard`, a reason to leave one value out of a bulk revert.
+
+A bulk revert selects a whole stack or resource, so the user may not have looked at each value. For example,
+it keeps a `Deny` statement that was added to a role. To remove the statement, the user selects its own path.
+"""
 
 from __future__ import annotations
 
@@ -9,15 +13,17 @@ from driftwarden.core.severity import SeverityLevel
 
 @dataclass(frozen=True, slots=True)
 class Safeguard:
-    """A reason for caution about reverting one value.
+    """A reason to revert a value only if the user selects it by its own path.
 
     Attributes:
-        kind: A stable name, which plans store. A new kind voids an approval, but new wording does not.
-        reason: Why the value is left out of a bulk revert. If empty, the plan only notes the consequence.
+        kind: A stable name, which plans store. If an item gains a kind after its approval, the approval no
+            longer applies. The texts are not compared, so they can be reworded.
+        reason: Why a revert of a whole stack or resource skips the value, as a clause that follows "because".
+            If empty, the value is not skipped, and the plan only mentions the consequence.
         level: The severity of the consequence.
-        consequence: What may happen if the value is reverted.
+        consequence: The warning about what may happen if the value is reverted.
         reopens_access: Whether the revert may allow access that is now blocked.
-        restates: Ids of the severity rules that say the same as `consequence`.
+        restates: Ids of the severity rules that say the same as `consequence`, to deduplicate the warnings.
     """
 
     kind: str
@@ -29,5 +35,5 @@ class Safeguard:
 
     @property
     def is_note(self) -> bool:
-        """Whether a bulk revert still changes the value."""
+        """Whether it only adds a note to the plan, and does not keep the value out of any revert."""
         return not self.reason

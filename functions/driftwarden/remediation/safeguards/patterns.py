@@ -1,8 +1,11 @@
-"""Recognize values that block access, or that another tool has marked as its own.
+"""Recognize values that block access, or whose name or tags suggest that other automation manages them.
 
-A revert replaces the `live` value at the dotted path `name` with the `expected` one. Each leaf of a value is
-matched as a field, such as `ReservedConcurrentExecutions=0`. Matches are counted, so replacing one
-permissions boundary with another loses none.
+A revert should not casually remove either. For example, `ReservedConcurrentExecutions=0` stops a function,
+and a `managed-by` tag suggests that Terraform or a controller added the value.
+
+The functions compare the `live` value at the dotted path `name` with the `expected` value that a revert would
+write. Each leaf is matched as the text `path=value`. The matches are counted, so replacing one permissions
+boundary with another does not count as losing a block.
 """
 
 from __future__ import annotations
@@ -38,7 +41,11 @@ def list_denials(value: Any) -> list[Mapping[str, Any]]:
 
 
 def loses_deny_statement(live: Any, expected: Any) -> bool:
-    """Return whether a denial was added. One with a declared denial's Sid or actions is an edit of that."""
+    """Return whether the live value has a `Deny` statement that the revert would remove.
+
+    If the number of such statements does not fall, a live statement with the Sid or actions of an expected
+    statement counts as an edited form of that statement, and not as lost.
+    """
     before = list_denials(live)
     after = list_denials(expected)
     if len(before) > len(after):
@@ -62,7 +69,7 @@ def gains_blocking_field(name: str, live: Any, expected: Any) -> bool:
 
 
 def loses_automation_marker(name: str, live: Any, expected: Any) -> bool:
-    """Return whether fewer fields name another tool after the revert, as when a `managed-by` tag goes."""
+    """Return whether the revert removes a sign of other automation, such as a `managed-by` tag."""
     return _count_fields(_AUTOMATION_MARKER, name, expected) < _count_fields(_AUTOMATION_MARKER, name, live)
 
 

@@ -1,7 +1,8 @@
-"""Find the properties that a revert must not write.
+"""Find the properties that a revert must refuse to write, before any request is built.
 
-For example, a create-only property is blocked, and so is a capacity that autoscaling sets. These checks use
-the type's declaration and the stack. The writers' own checks run in `write/dry_run.py`.
+For example, a queue's name can only be set at creation, and a table's capacity may be set by autoscaling,
+which a revert would undo. These checks use only the resource type's declaration and the stacks' templates.
+The code that builds the requests has further checks, which run in `write/dry_run.py`.
 """
 
 from __future__ import annotations
@@ -33,7 +34,11 @@ from driftwarden.resources.writability import find_missing_write
 def find_blockers(
     record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
 ) -> dict[str, Blocker]:
-    """Return (refusal kind, reason) by name for each top-level property that cannot be reverted."""
+    """Return why each top-level property that cannot be reverted is refused, by property name.
+
+    Only the properties in `desired.drifted` are checked. A property is also refused if the same API request
+    would have to send a refused property.
+    """
     # If several checks block a property, the plan shows the reason of the last one.
     blockers = _find_missing_writes(record, desired, live)
     blockers |= _find_autoscaled(record, desired, live, context)
@@ -47,7 +52,7 @@ def find_blockers(
 def _find_unreadable(
     record: ResourceState, desired: DesiredProperties, live: Properties
 ) -> dict[str, Blocker]:
-    """Find the properties whose write would overwrite or remove a value that cannot be read yet."""
+    """Find the properties whose write would also overwrite a declared value that Driftwarden cannot read."""
     blockers = {}
     for gap in find_gaps(record, live):
         if not gap.is_unsupported:

@@ -1,6 +1,8 @@
-"""Hold back a removal if the value that it may replace could not be put back.
+"""Skip a removal if the declared value that it may have replaced could not be restored.
 
-For example, a role's policy `app` is deleted and `fix` is added. If `app` cannot be put back, `fix` stays.
+A put-back is a plan item that restores something missing. For example, a role's policy `app` was deleted and
+a policy `fix` was added. If restoring `app` fails, removing `fix` would leave the role with neither policy,
+so `fix` stays. `replacements.py` finds these pairs, and this module tracks them while the revert runs.
 """
 
 from __future__ import annotations
@@ -21,10 +23,12 @@ _Items: TypeAlias = Iterable[tuple[str, PlanItem]]
 
 
 class PutBackTracker:
-    """Tracks the put-backs on which the removals of one revert depend. A refused one counts as failed.
+    """Tracks which put-backs (items that restore a missing value) failed, and which removals that blocks.
+
+    A put-back that the plan refused counts as failed from the start.
 
     Attributes:
-        dependencies: By removal, its put-backs.
+        dependencies: For each removal, the put-backs that must succeed first.
     """
 
     def __init__(
@@ -35,13 +39,14 @@ class PutBackTracker:
         self.dependencies = find_required_put_backs(context, [*items, *unwritten])
 
     def is_independent_removal(self, item: ItemKey) -> bool:
-        """Return whether an item is a removal that waits for no put-back."""
+        """Return whether an item is a removal that need not wait for a missing value to be restored."""
         return self.dependencies.get(item) == []
 
     def record(self, logical_id: str, status: RevertStatus, remaining: Collection[PropertyPath]) -> None:
-        """Record a resource's result. A put-back has succeeded only if a read confirmed it.
+        """Record a resource's result, and note which of its missing values were not restored.
 
-        `remaining` has the paths that still differ. If a failed result has none, all its put-backs failed.
+        A value counts as restored only if a read confirmed it. `remaining` has the paths that still differ.
+        If it is empty although the status is not `REVERTED`, none of the resource's values count as restored.
         """
         if status is RevertStatus.REVERTED:
             return
@@ -51,7 +56,10 @@ class PutBackTracker:
                     self._failed.add(ItemKey(name, path))
 
     def find_blocked(self, logical_id: str) -> dict[PropertyPath, str]:
-        """Return a reason, by printed path, for each removal of a resource whose put-back has failed."""
+        """Return a resource's removals to skip, because the value that each may replace was not restored.
+
+        The result maps each removal's redacted path to the reason to show.
+        """
         reasons = {}
         for (name, path), put_backs in self.dependencies.items():
             if name != logical_id:

@@ -1,12 +1,14 @@
-"""Find the removals that must wait for a put-back, because what they remove may be its replacement.
+"""Find which added values may have replaced a declared value that is missing.
 
-For example, a role's policy `app` is deleted and `fix` is added. If `app` cannot be put back, `fix` stays.
+For example, a role's policy `app` was deleted and a policy `fix` was added. The application may now depend on
+`fix`, so a revert must restore `app` before it removes `fix`.
 
-Here, every item that is not a put-back counts as a removal. A removal waits for a put-back if both have the
-same policy effect (`Allow` or `Deny`), and either:
+A put-back is a plan item that restores something missing. Every other item counts as a removal here. A
+removal waits for a put-back if both have the same policy effect (`Allow` or `Deny`), and either:
 
 1. They change the same list, or lists that can replace each other, such as inline and managed policies.
-2. The value that the put-back overwrites still refers to the removed child.
+2. The live value that the put-back overwrites refers to the removed child resource, as a route refers to an
+   added authorizer.
 """
 
 from __future__ import annotations
@@ -62,7 +64,7 @@ class _Change:
 
     @cached_property
     def affects_other_resource(self) -> bool:
-        """Whether it changes what the resource gives to another one, and not only a setting."""
+        """Whether it changes what the resource gives to another resource, as a policy's statements do."""
         declaration = get_declaration(self.record.resource_type)
         if declaration and self.property_name in declaration.located_by:
             return True  # These are its targets, such as the `Roles` of an inline policy.
@@ -80,7 +82,15 @@ class _ListGroup(NamedTuple):
 def find_required_put_backs(
     context: ComparisonContext, items: Iterable[tuple[str, PlanItem]]
 ) -> dict[ItemKey, list[ItemKey]]:
-    """Map each removal to the put-backs for which it waits. `items` are paired with their logical ids."""
+    """Map each item that removes a value to the items that restore what that value may have replaced.
+
+    The restoring items must be applied first. A removal that replaces nothing maps to an empty list. Tags are
+    skipped.
+
+    Args:
+        context: Supplies the stack's resources.
+        items: Pairs of a logical id and a plan item.
+    """
     changes = []
     for logical_id, item in items:
         if record := context.siblings.get(logical_id):
@@ -116,7 +126,7 @@ def _restores_element(context: ComparisonContext, put_back: _Change, group: _Lis
 
 
 def _iter_affected_groups(context: ComparisonContext, removal: _Change) -> Iterator[_ListGroup]:
-    """Yield the groups of lists that lose something through a removal."""
+    """Yield the lists from which a removal takes something, each with the lists that can replace it."""
     yield _ListGroup(removal.record, list_alternatives(removal.record, removal.property_name))
 
     # If a policy loses statements, so do its principals.
@@ -128,7 +138,7 @@ def _iter_affected_groups(context: ComparisonContext, removal: _Change) -> Itera
 
 
 def _supplies_element(context: ComparisonContext, sibling: ResourceState, group: _ListGroup) -> bool:
-    """Return whether a resource is, or declares, an element of the group's properties or children."""
+    """Return whether `sibling` contributes an element to the group's lists, as a policy does to a role."""
     parent = group.owner
     sibling_only = replace(context, siblings={sibling.logical_id: sibling})
     if spec := find_parent_type(parent.resource_type):
@@ -158,9 +168,10 @@ def _names_removed_child(put_back: _Change, removal: _Change) -> bool:
 
 
 def is_widened_into(deleted: ResourceState, added: Finding) -> bool:
-    """Return whether an added element is a deleted security group rule of the same list, only wider.
+    """Return whether an added security group rule is a wider form of a deleted rule of the same list.
 
-    To put that rule back then allows nothing that is not allowed now.
+    For example, port 5432 from `10.0.0.0/16` was replaced by port 5432 from anywhere. Restoring the deleted
+    rule then allows nothing that is not allowed already.
     """
     element = locate_in_parent(deleted.resource_type, deleted.properties)
     if element is None or element.path[:-1] != added.path[:-1] or not isinstance(added.live, Mapping):
@@ -169,7 +180,7 @@ def is_widened_into(deleted: ResourceState, added: Finding) -> bool:
 
 
 def list_alternatives(record: ResourceState, name: str) -> tuple[str, ...]:
-    """Return the names of a list and of the other lists whose elements can replace its own."""
+    """Return `name` and the lists that can replace it, such as `Policies` and `ManagedPolicyArns`."""
     for group in _list_groups(record):
         if name in group.names:
             return group.names

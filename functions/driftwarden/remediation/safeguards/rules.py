@@ -1,10 +1,10 @@
-"""Decide which values a revert changes only if their own path is selected.
+"""Collect the safeguards of a write: the reasons to revert a value only if its own path is selected.
 
 For example, someone adds a `Deny` statement to a role during an incident. A bulk revert, which selects a
-whole stack or resource, keeps that statement. Its `Safeguard` says why.
+whole stack or resource, keeps that statement, and its `Safeguard` tells the user why.
 
-An intruder can imitate what these rules look for, such as a `managed-by` tag. That only keeps a finding out
-of a bulk revert; it never hides one.
+An intruder can imitate what these checks look for, such as a `managed-by` tag. That only keeps the value out
+of a bulk revert. The finding is still reported, and can still be reverted by its path.
 """
 
 from __future__ import annotations
@@ -84,7 +84,10 @@ _LOSSY_TEXT: Final = Safeguard(
 
 
 class SafeguardFinder:
-    """Finds the safeguards for the differences of one resource. `only` is what the revert selects."""
+    """Finds the reasons to leave values of one resource out of a revert of a whole stack or resource.
+
+    `only` is the revert's selection. It shows whether the same revert also recreates a deleted resource.
+    """
 
     def __init__(
         self,
@@ -99,10 +102,10 @@ class SafeguardFinder:
         self._scanner = scanner
 
     def find(self, difference: Difference) -> Safeguard | None:
-        """Return the safeguard against taking away the live value, if any.
+        """Return the most important reason to keep a difference's live value, or None.
 
-        Reads what a scan may not have: an attached customer managed policy, and the siblings that declare
-        other elements of the same list.
+        This may call AWS for what the scan did not read: the document of an attached customer managed policy,
+        and the stack's resources that declare other elements of the same list.
         """
         if not difference.path:
             return None
@@ -127,9 +130,10 @@ class SafeguardFinder:
         return found
 
     def list_kinds(self, write: ItemWrite) -> tuple[str, ...]:
-        """Return the sorted kinds of a write's safeguards, including those that `find` ranks below another.
+        """Return the sorted kinds of all safeguards of a write, including those that the plan does not show.
 
-        Those apply already, so they must not look new once the other one has ended.
+        A kind that is new at execution invalidates the approval. `find` returns only the most important
+        safeguard, so without the others, one of them would look new as soon as the first no longer applied.
         """
         found = [item for item in self.list_all(write) if not item.is_note]
         for change in write.changes:
@@ -165,6 +169,7 @@ class SafeguardFinder:
         )
 
     def _writes_damaged_text(self, difference: Difference) -> bool:
+        """Return whether the revert would write a `?` that may stand for a non-ASCII character."""
         baseline = self._result.resolved_baseline
         if not (baseline and self._result.record.has_lossy_text):
             return False
@@ -200,6 +205,7 @@ def _is_detached(difference: Difference) -> bool:
 
 
 def _is_grant(record: ResourceState) -> bool:
+    """Return whether a resource grants access, as a Lambda permission or a policy with an `Allow` does."""
     recreation = find_recreation(record.resource_type)
     statements = extract_statements(record.baseline)
     return bool(recreation and recreation.is_grant) and (not statements or any(map(is_allow, statements)))

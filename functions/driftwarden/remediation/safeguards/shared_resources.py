@@ -1,4 +1,9 @@
-"""Conflicts over resources that several stacks declare, such as API Gateway account settings."""
+"""Keep two stacks that declare the same resource from reverting each other's values.
+
+For example, two stacks each declare the region's API Gateway account settings, with different logging roles.
+One stack always has drift, and reverting it would only move the drift to the other stack. The revert is
+refused if another stack declares the live value, and gets a warning if another stack declares a third value.
+"""
 
 from __future__ import annotations
 

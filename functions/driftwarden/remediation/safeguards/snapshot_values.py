@@ -1,7 +1,12 @@
-"""Limit what a snapshot can make a revert write. Scanners write snapshots, so their content is untrusted.
+"""Limit which values a revert takes from the snapshot, to prevent privilege escalation.
 
-A difference comes from the snapshot if the comparison without the snapshot lacks it, whatever its `source`.
-`scan/resource/trusted_values.py` defines which of its values may be written.
+The snapshot records a stack's undeclared values at an earlier scan. The scanner functions write it, so a
+compromised scanner could forge it to make the more privileged revert role write something. For example, a
+snapshot may set an undeclared `DelaySeconds` back to 5, but it may not supply a role ARN or a policy.
+`scan/resource/trusted_values.py` defines which values are allowed.
+
+A difference counts as coming from the snapshot if a comparison without the snapshot does not find it,
+whatever the difference itself says about its source.
 """
 
 from __future__ import annotations
@@ -32,13 +37,16 @@ SNAPSHOT_LABEL: Final = "the expected value comes from the snapshot of an earlie
 
 
 def is_initial(difference: Difference) -> bool:
-    """Return whether the planner expects AWS's initial value, because no baseline has another."""
+    """Return whether an undeclared value would be reset to what AWS sets when it creates the resource.
+
+    The planner falls back on that initial value if no earlier value was recorded.
+    """
     is_undeclared = difference.kind is Kind.UNDECLARED and difference.expected_from is ExpectedFrom.NONE
     return is_undeclared and difference.expected is not ABSENT
 
 
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
-    """Return whether undoing a difference relies on the snapshot."""
+    """Return whether only the snapshot, which is untrusted, says what to write to undo a difference."""
     if result.without_snapshot is None:
         return False  # The scan used no snapshot.
 
@@ -61,7 +69,7 @@ def _confirms(trusted: Difference, difference: Difference) -> bool:
 
 
 def describe_earlier_value(result: ResourceScanResult, difference: Difference) -> str:
-    """Return the snapshot's value as redacted advice."""
+    """Return a redacted clause such as `the snapshot says that DelaySeconds was 5`."""
     finding = result.redact(replace(difference, revertible=False))  # Hides the hashes of secrets.
     earlier = "absent"
     if finding.expected is not ABSENT:
@@ -72,7 +80,10 @@ def describe_earlier_value(result: ResourceScanResult, difference: Difference) -
 def find_snapshot_refusal(
     result: ResourceScanResult, scanner: ResourceScanner, difference: Difference
 ) -> str:
-    """Return why a revert may not write `difference.expected`, with that value as advice, or ""."""
+    """Return a refusal if `difference.expected` comes from the snapshot and is not trusted, or else "".
+
+    The refusal quotes the redacted value, so that a person can check it and restore it manually.
+    """
     if not is_from_snapshot(result, difference) or _may_write(result, scanner, difference):
         return ""
     return (
@@ -84,9 +95,14 @@ def find_snapshot_refusal(
 def find_earlier_fields(
     result: ResourceScanResult, scanner: ResourceScanner, difference: Difference
 ) -> Difference | None:
-    """Return the change that restores the undeclared fields of a difference, if the snapshot may supply them.
+    """Return the change that restores the undeclared fields of a declared value from the snapshot.
 
-    Without it, an element is written as declared. That already undoes an edit which only added fields.
+    A declared list element can have fields that the template omits. If an edit changed those, only the
+    snapshot has their earlier values.
+
+    Returns:
+        None if the edit only added fields, if the snapshot's copy of the live value differs from the real
+        live value, or if the earlier values are not trusted. The element is then written as declared.
     """
     edit = difference.snapshot_change
     if edit is None or all(get_nested_value(edit.expected, item.expected) is ABSENT for item in edit.fields):
@@ -103,7 +119,11 @@ def find_earlier_fields(
 
 
 def _may_write(result: ResourceScanResult, scanner: ResourceScanner, change: Difference) -> bool:
-    """Return whether a value is trusted, and its dependents spare what is declared, accepted or ignored."""
+    """Return whether a value from the snapshot is safe to write.
+
+    The value must be trusted. The values that must change with it may not overwrite a value that is accepted
+    or ignored, or that is declared and has not drifted.
+    """
     record = _resolve_template(result.record, scanner, str(change.path[0]))
     live = result.live or {}
     known = result.without_snapshot or ()
@@ -124,7 +144,10 @@ def _may_write(result: ResourceScanResult, scanner: ResourceScanner, change: Dif
 
 
 def _is_tolerated(difference: Difference) -> bool:
-    """Return whether a difference is meant to stay. A request that merely omits it does not say so."""
+    """Return whether a difference is meant to stay, for example because it is accepted or ignored.
+
+    A difference that this revert merely did not select does not count.
+    """
     if difference.trusted_roles:
         return True
     return bool(difference.suppression and difference.suppression.kind is not SuppressionKind.NOT_SELECTED)

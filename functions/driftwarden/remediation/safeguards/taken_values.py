@@ -1,7 +1,7 @@
 """Refuse to write a value that must be unique while another resource has it.
 
-For example, two listener rules have swapped their priorities. A revert writes one resource at a time, and AWS
-rejects either write.
+For example, two listener rules have swapped their priorities. A revert writes one resource at a time, so AWS
+would reject either write as a duplicate. Refusing it in the plan tells the user before the approval.
 """
 
 from __future__ import annotations
@@ -15,7 +15,10 @@ from driftwarden.scan.resource.unique_values import find_parent_property, list_c
 
 
 def find_taken_refusal(scanner: ResourceScanner, record: ResourceState, difference: Difference) -> str:
-    """Return why the expected value is not free, or "". Reads what a scan of selected resources has not."""
+    """Return a refusal if the expected value must be unique and another resource has it, or else "".
+
+    It reads the competing resources from AWS if the scan skipped them.
+    """
     parent_property = find_parent_property(record, difference)
     if not parent_property:
         return ""
@@ -37,7 +40,10 @@ def find_taken_refusal(scanner: ResourceScanner, record: ResourceState, differen
 def _find_added_holder(
     scanner: ResourceScanner, record: ResourceState, difference: Difference, parent_property: str
 ) -> str:
-    """Return the name of the child that has the value, if the stack has its parent but not the child."""
+    """Return the name of an unmanaged child of the same parent that has the value, or "".
+
+    An example is a listener rule that someone added to the stack's listener.
+    """
     parent_id = record.properties.get(parent_property)
     parent = next((item for item in scanner.state.records.values() if refers_to(parent_id, item)), None)
     children = parent and scanner.scan_resource(parent).children

@@ -1,12 +1,12 @@
-"""Choose the target of a difference: the value that a revert writes.
+"""Choose the value that a revert writes (its target), which matters if the template declares none.
 
-The first that exists is used:
+The first of these that exists is used:
 
 1. The value that the template declares.
-2. The earlier value in the scanner's snapshot. If a snapshot is not trusted to supply it, nothing is written.
+2. The earlier value in the snapshot. If that value is not trusted, nothing is written.
 3. The initial value, which AWS sets when it creates the resource.
 
-For example, an undeclared `DelaySeconds` of 9 goes back to 5 if the snapshot has that. An undeclared value
+For example, an undeclared `DelaySeconds` of 9 goes back to 5 if the snapshot recorded 5. An undeclared value
 without a target is removed.
 """
 
@@ -26,10 +26,11 @@ from driftwarden.scan.resource.undeclared_targets import choose_undeclared_targe
 
 
 def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
-    """Return a difference with the value to write as `expected`. Check it with `find_snapshot_refusal`.
+    """Return a copy of a difference whose `expected` is the value that a revert should write.
 
-    Its `expected_from` is NONE for an initial value that no snapshot confirms. A change that only the
-    snapshot shows becomes revertible if the value may be written.
+    The caller must still check the result with `find_snapshot_refusal`. Its `expected_from` is NONE if the
+    value is AWS's initial value and no snapshot confirms it. A difference that only the snapshot detected
+    becomes `revertible` if its earlier value is trusted.
     """
     if item.kind is not Kind.UNDECLARED or result.live is None:
         return item

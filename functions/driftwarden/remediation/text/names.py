@@ -1,4 +1,7 @@
-"""Phrases that plans and results share. Control characters in names are escaped."""
+"""Format the names and phrases that plans and results share, such as `Orders (AWS::SQS::Queue)`.
+
+Control characters are escaped, so that a name from AWS cannot change what the terminal shows.
+"""
 
 from __future__ import annotations
 
@@ -39,5 +42,5 @@ def end_sentence(text: str) -> str:
 
 
 def format_replace_advice(ref: StackRef) -> str:
-    """Return the advice for a value that AWS cannot update."""
+    """Return a sentence on how to change a value that AWS cannot update in place: by a stack update."""
     return f"If the value cannot be restored manually, {SOURCE_ADVICE[ref.source].replace}."

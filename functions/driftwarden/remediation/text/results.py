@@ -1,4 +1,9 @@
-"""Render what a revert did, and what it could not compare, for the terminal."""
+"""Render what a revert did, and what it could not compare, for the terminal.
+
+A revert can succeed for some resources and fail for others. Each resource therefore gets a line, such as `✓
+Shop/Orders (AWS::SQS::Queue): reverted`, followed by the values that still differ. The output ends with
+totals, such as `Revert summary: 2 reverted, 1 refused`.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +86,7 @@ def render_result(ref: StackRef, result: RevertResult) -> Iterator[StyledLine]:
 
 
 def render_follow_ups(results: Iterable[RevertResult]) -> Iterator[StyledLine]:
-    """List each step that the applied changes still need, once."""
+    """List the manual steps without which the revert has no effect, such as deploying an API, once each."""
     steps = sorted({step for result in results for step in result.follow_ups})
     if steps:
         yield StyledLine("The revert is not in effect until you take these steps:", "warn")
@@ -93,7 +98,8 @@ def render_summary(
 ) -> StyledLine:
     """Render the totals: `Revert summary: 2 reverted, 1 refused`.
 
-    `kept` counts the values that stay because they are reverted only if their own path is selected.
+    `kept` counts the values that were not written, because they cannot be removed or because a safeguard
+    requires that they are selected by their own path.
     """
     counts = Counter(_STATUS_LABELS[result.status] for result in results)
     counts.update(_REFUSAL_LABELS[r.kind] for r in refusals if r.kind in _REFUSAL_LABELS)
