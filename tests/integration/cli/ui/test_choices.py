@@ -93,7 +93,7 @@ def test_containment_needs_its_checkbox_and_a_forged_id_is_ignored(empty: Memory
     empty.edit_queue(role="ops", DelaySeconds=5, Policy=DENIAL)
     ids = get_ids(empty.scan()[0])
     page = Browser().open_edit(ids["DelaySeconds"])
-    assert "QueuePolicy It may have been changed to contain an incident" in read_choice(page, "Revert")
+    assert "QueuePolicy This value may have been changed to contain" in read_choice(page, "Revert")
 
     page.press("Request revert", reason="undo")
     page.press("Request revert", reason="undo", forged={"also": [other]})
