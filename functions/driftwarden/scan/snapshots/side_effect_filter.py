@@ -92,7 +92,7 @@ class SideEffectFilter:
         # Side effects are stored with their paths, so one with a secret in its path stays drift.
         storable = [item for item in changes if result.mask_path(item) == item.path]
         known = []  # Side effects that an earlier scan suppressed.
-        new = []  # Changes that first appear after a deploy.
+        new = []  # Changes that first appear after a stack update.
         for item in storable:
             is_known = stored is not None and record_open_finding(item.path, item, encoder) in stored.changes
             if not (is_known or was_deployed) or not self._may_be_derived(result, item):

@@ -61,7 +61,7 @@ class DeployChange:
         open_paths = [finding.path for finding in self.open_findings]
         template_paths = _list_template_paths(record, result, open_paths)
 
-        # 1. Keep the earlier values that the deploy did not set.
+        # 1. Keep the earlier values that the stack update did not set.
         finder = UnexplainedValueFinder(
             old=self.old,
             new=self.new,
@@ -121,7 +121,7 @@ class DeployChange:
         return _CorrectedValues(undeclared_values, corrected_paths)
 
     def _undo_edit(self, finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
-        """Return the value after the deploy without the edit that a finding reported."""
+        """Return the value after the stack update without the edit that a finding reported."""
         record = self.encoder.record
         path = finding.path
         if not is_declared(record, path):

@@ -130,7 +130,7 @@ class FailureFilter:
         return replace(result, unsettled_paths=tuple(item.path for item in uncertain))
 
     def build_snapshot(self) -> FailureSnapshot | None:
-        """Return what later scans need to recognize the values that the failed deploy left."""
+        """Return what later scans need to recognize the values that the failed stack update left."""
         result = self.result
         if result.live is None and not result.differences:  # The read failed.
             return self._earlier

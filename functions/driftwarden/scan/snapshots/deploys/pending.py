@@ -126,7 +126,7 @@ class PendingDeploy:
         name = str(item.path[0])
         if self.stored is None or not has_correct_hash(self.stored, name) or self._was_correct(result, item):
             return DeploySignal.EXPECTED_IS_PENDING
-        # One deploy can have applied the live value, before another one scheduled the pending value.
+        # One stack update can have applied the live value, before another one scheduled the pending value.
         if self._may_be_deployed(result, name):
             return DeploySignal.PROPERTY_CHANGED
         return DeploySignal.NONE
@@ -147,7 +147,7 @@ class PendingDeploy:
         return DeploySignal.NONE
 
     def _may_be_deployed(self, result: ResourceScanResult, name: str) -> bool:
-        """Return whether a deploy since the last scan can have changed a property."""
+        """Return whether a stack update since the last scan can have changed a property."""
         if self.stored is None or self.stored.deployment is None:
             return True
         old = self.stored.deployment

@@ -45,7 +45,7 @@ class EarlierValues(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class UnexplainedValueFinder:
-    """Compares the undeclared values of the resource `encoder.record` from before and after a deploy."""
+    """Compares the undeclared values of the resource `encoder.record` from before and after an update."""
 
     old: DeploySnapshot
     new: DeploySnapshot
@@ -97,9 +97,9 @@ class UnexplainedValueFinder:
         return comparable
 
     def _list_removed(self) -> list[PropertyPath]:
-        """List the declared values that cdkd's new capture lacks, if they were captured or reported before.
+        """List the declared values that cdkd did not record this time, but that were recorded or reported.
 
-        Someone may have removed them. The new capture alone would suggest that AWS never returns them.
+        Someone may have removed them. Without this list, we would conclude that AWS never returns them.
         """
         if self.old.read_by != "cdkd":
             return []
@@ -109,7 +109,7 @@ class UnexplainedValueFinder:
         return [path for path in declared if get_value(record.baseline, path) is ABSENT]
 
     def _iter_unexplained(self, paths: Iterable[PropertyPath]) -> Iterator[tuple[PropertyPath, Any]]:
-        """Yield the earlier value at each of the `paths` that the deploy did not set."""
+        """Yield the earlier value at each of the `paths` that the stack update did not set."""
         for path in paths:
             after_deploy = get_value(self.new.undeclared_values, path)
             expected = self._get_earlier_value(path)
@@ -124,7 +124,7 @@ class UnexplainedValueFinder:
         """Return whether to expect the new value at a path, given that its property's declaration changed."""
         changes = [item for item in self._changes if overlaps(item.path, [path])]
         signal = DeploySignal.PROPERTY_CHANGED
-        # A deploy that writes this very path can replace the value of an open finding. If it leaves that
+        # An update that writes this very path can replace the value of an open finding. If it leaves that
         # value, `DeployChange` takes it out of the snapshot.
         is_written = path[0] in self.template.overwritten_properties or is_declared(self._record, path)
         is_reported = self._has_open_finding(path) and not is_written
@@ -136,7 +136,7 @@ class UnexplainedValueFinder:
 
     @cached_property
     def _changes(self) -> list[Difference]:
-        """What a scan would report if the deploy explained nothing. Declared values are not among them."""
+        """What a scan would report if the update explained nothing. Declared values are not among them."""
         earlier = self.new.undeclared_values
         for path in self._list_differing():
             earlier = replace_value(earlier, path, self._get_earlier_value(path))
@@ -150,11 +150,11 @@ class UnexplainedValueFinder:
 
     @cached_property
     def _values_after_deploy(self) -> dict[str, Any]:
-        """The real values after the deploy: cdkd's capture, and the read for the rest."""
+        """The unhashed values after the stack update: as cdkd recorded them, or else as this scan read them."""
         return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
 
     def _get_earlier_value(self, path: PropertyPath) -> Any:
-        """Return the value that was expected before the deploy: the snapshot's, or else the template's."""
+        """Return the value that was expected before the update: the snapshot's, or else the template's."""
         value = get_value(self.old.undeclared_values, path)
         if value in (ABSENT, MASK):
             value = self.encoder.encode_value(path, get_value(self._record.properties, path))
@@ -170,7 +170,7 @@ class UnexplainedValueFinder:
         ):
             return value
 
-        # The deploy may have changed or deleted the resource that attached the earlier value, so expect
+        # The stack update may have changed or deleted the resource that attached the earlier value, so expect
         # only what is still there.
         after_deploy = get_value(self.new.undeclared_values, path)
         if isinstance(value, list) and isinstance(after_deploy, list):
@@ -178,7 +178,7 @@ class UnexplainedValueFinder:
         return after_deploy
 
     def _drop_equivalent(self, values: Mapping[PropertyPath, Any]) -> dict[PropertyPath, Any]:
-        """Keep the earlier values that differ in meaning from cdkd's new capture."""
+        """Drop the earlier values that differ only in format from what cdkd recorded after the update."""
         if not values:
             return {}
         capture = self._record.baseline

@@ -83,7 +83,7 @@ class HashChecker:
     def _is_change_explained(
         self, old: UnresolvedSnapshot, value: HiddenValue, result: ResourceScanResult
     ) -> bool:
-        """Return whether an upgrade of Driftwarden or a deploy explains why the hash differs."""
+        """Return whether an upgrade of Driftwarden or a stack update explains why the hash differs."""
         path = value.change.path
         had_drifted = old.expected != old.last_seen
         signal = DeploySignal.NONE

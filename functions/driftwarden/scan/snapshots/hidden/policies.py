@@ -70,7 +70,7 @@ def check_hidden_policies(
             )
             differences[index] = replace(item, suppression=suppression, is_foreign=NO, owner_stack="")
         elif not item.is_foreign.awaits_deployment:
-            # The policy is a finding. Without a revision, no later deploy can explain it.
+            # The policy is a finding. Without a revision, no later stack update can explain it.
             earlier = old or ForeignPolicySnapshot()
             entries[key] = ForeignPolicySnapshot(expected=earlier.expected)
         elif old:
@@ -93,7 +93,7 @@ def _build_trusted_entry(
     live_hash = encoder.hash(_list_statements(item.live), is_secret=True)
     if not live_hash:
         return None
-    # An unfinished deploy explains no change yet, so keep the last revision.
+    # An unfinished stack update explains no change yet, so keep the last revision.
     if old and old.revision and revision == _DEPLOYING:
         revision = old.revision
 

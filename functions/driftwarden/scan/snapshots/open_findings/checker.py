@@ -172,7 +172,7 @@ class OpenFindingChecker:
         self._findings = located
 
     def list_open(self, logical_id: str) -> list[OpenFinding]:
-        """List the findings of a resource whose live values must not become expected after a deploy."""
+        """List the findings of a resource whose live values must not become expected after a stack update."""
         found = []
         for finding in self._findings.get(logical_id, ()):
             seen = finding.evidence.observation

@@ -246,7 +246,7 @@ class EvidenceBuilder:
         if addition and addition.is_pending:
             seen = replace(seen, pending_hash=hash_lasting_fields(result, addition, self.hasher))
 
-        # The next deploy could record such an edit as expected. These hashes let a scan recognize it then.
+        # The next update could record such an edit as expected. These hashes let a scan recognize it then.
         may_be_absorbed = item.kind in (Kind.MODIFIED, Kind.UNDECLARED) or item.seen_as_drift
         if may_be_absorbed:
             encoder = self._get_encoder(result)
@@ -310,7 +310,7 @@ def build_deploy_mask(live: Any, live_hash: str) -> DeployMask:
 
 
 def _has_masked_value(finding: TrackedFinding, live: Any, live_hash: str) -> bool:
-    """Return whether the last scan masked this live value because of a deploy."""
+    """Return whether the last scan masked this live value because of a stack update."""
     mask = finding.value.deploy_mask
     if mask is None:
         return False
@@ -322,7 +322,7 @@ def _has_masked_value(finding: TrackedFinding, live: Any, live_hash: str) -> boo
 def _claim_masked_path(
     item: Difference, unclaimed: dict[str, TrackedFinding], live_hash: str
 ) -> TrackedFinding | None:
-    """Remove and return the finding of a difference whose key the last scan masked because of a deploy."""
+    """Remove and return the finding of a difference whose key the last scan masked because of an update."""
     if all(map(is_plain_name, iter_strings(item.path[1:]))):
         return None
     for path, finding in unclaimed.items():
@@ -344,7 +344,7 @@ def _only_adds_details(seen: Observation, finding: TrackedFinding | None) -> boo
 
 
 def _has_same_edit(seen: Observation, now: Expectation, finding: TrackedFinding | None) -> bool:
-    """Return whether a deploy has changed a finding's list or element, but none of its changed fields."""
+    """Return whether an update has changed a finding's list or element, but none of its changed fields."""
     if finding is None or finding.evidence.observation is None or finding.evidence.expectation is None:
         return False
     is_redeclared = finding.evidence.expectation.declared != now.declared

@@ -61,12 +61,12 @@ class ExpectationBuilder:
         expectation = Expectation(
             # Is it still the same physical resource?
             resource=hash_lasting_child(record, path) or hash_redacted(record.physical_id, self._scanner),
-            # Did a deploy change this value, the resource, or its attachments?
+            # Did a stack update change this value, the resource, or its attachments?
             declared=template.hash(path),
             deploy=deploy,
             revision=stamp.revision,
             attachments=attachments,
-            # Did cdkd record another live value after a deploy?
+            # Did cdkd record another live value after a stack update?
             captured=capture.hash(path),
             # Would an acceptance of the finding still apply?
             acceptance_scope=hash_scope(record, path, template),

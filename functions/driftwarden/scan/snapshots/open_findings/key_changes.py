@@ -1,10 +1,10 @@
 """Keeps a second edit of a masked value from going unnoticed while the snapshot or its HMAC key is unusable.
 
-Two secrets look the same when they are masked, so only their keyed hashes tell them apart. For example, Alice
-edits a password, which opens a finding. Bob edits it again while KMS denies the key. That scan cannot compare
-the hashes, so it takes the value for unchanged.
+Two secrets look the same when they are masked, so only their keyed hashes tell them apart. For example, KMS
+denies the key for a day. Alice edits a password, which opens a finding without a hash, and Bob then edits it
+again. The scans have no hashes to compare, so they take the value for unchanged.
 
-The functions here correct the finding history, so that Bob's edit is reported once the key works again. Both
+The functions here correct the finding history, so that the value is reported again once the key works. Both
 get the history from before and after a scan.
 """
 

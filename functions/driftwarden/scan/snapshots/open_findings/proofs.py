@@ -189,7 +189,7 @@ class UnreportedFinding:
         return result.live is None or overlaps(self.live.path, paths)
 
     def _resolve(self, record: ResourceState) -> Properties:
-        """Return a resource's resolved template, with the property names of cdkd's capture."""
+        """Return a resource's resolved template, with properties named as in the values that cdkd recorded."""
         template = replace(record, cdkd_capture=None)
         values = resolve_baseline(template, self.scanner.state, self.scanner.resolver).values
         if record.cdkd_capture is None:
@@ -212,7 +212,7 @@ def scan_without(
 
 
 def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
-    """Return whether neither a deploy nor a new snapshot has renewed the expected value."""
+    """Return whether neither a stack update nor a new snapshot has renewed the expected value."""
     return (
         before.snapshot == now.snapshot
         and before.deploy == now.deploy

@@ -58,7 +58,7 @@ class DeployStamp(LenientModel):
         return (self.deployed_at or self.state_etag) != (before.deployed_at or before.state_etag)
 
     def is_updated_since(self, before: "DeployStamp") -> bool:
-        """Return whether a deploy has written the resource."""
+        """Return whether a stack update has written the resource."""
         return self.may_be_updated_since(before) and self.revision != before.revision
 
 
@@ -215,7 +215,7 @@ class FailureValue(LenientModel):
 
 
 class FailureSnapshot(LenientModel):
-    """What the scans of a resource have seen since a deploy failed (see `deploys/failed_stacks.py`).
+    """What the scans of a resource have seen since a stack update failed (see `deploys/failed_stacks.py`).
 
     Attributes:
         revision: Identifies the failed stack operation.

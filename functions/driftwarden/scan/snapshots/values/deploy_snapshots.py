@@ -157,7 +157,7 @@ def replace_undeclared_value(
 def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[PropertyPath, Any]]:
     """Yield the path and content of each part. The path of a list element ends with its key.
 
-    A part is what a deploy can change independently: a map entry, a keyed list element, or the plain fields
+    A part is what an update can change independently: a map entry, a keyed list element, or the plain fields
     of one object. Those fields form one part because services derive defaults from neighbouring fields, such
     as a log level from the log format.
 

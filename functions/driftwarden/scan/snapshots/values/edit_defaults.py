@@ -80,7 +80,7 @@ class EditDefaultTracker:
         tracked = {}
         for default in snapshot.edit_defaults:
             if default.before is not None and self.encoder.is_secret(default.path, default.before):
-                continue  # A deploy has made it a secret.
+                continue  # A stack update has made it a secret.
             if edits := tuple(path for path in default.edits if overlaps(path, remaining)):
                 tracked[default.path] = default.model_copy(update={"edits": edits})
 

@@ -101,7 +101,7 @@ def _align(others: Any, elements: list[Any]) -> list[Any]:
     old_texts, new_texts = ([sorted(iter_strings(item)) for item in side] for side in (others, elements))
     pairs = pair_elements(others, elements, lambda old, new: old_texts[old] == new_texts[new] != [])
     missing, extra = list_unpaired(others, elements, pairs)
-    if len(missing) == len(extra):  # A deploy can change most fields of an element, and even its name.
+    if len(missing) == len(extra):  # A stack update can change most fields of an element, and even its name.
         pairs |= dict(zip(missing, extra, strict=True))
     for old, new in pairs.items():
         aligned[new] = others[old]

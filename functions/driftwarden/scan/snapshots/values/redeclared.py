@@ -83,7 +83,7 @@ def restore_open_elements(
 ) -> Any:
     """Return what to expect of a declared list or element: `after_deploy`, with the reported edit undone.
 
-    An edited element becomes `earlier`, its value before the deploy. An edited list loses the reported
+    An edited element becomes `earlier`, its value before the stack update. An edited list loses the reported
     elements and regains the earlier ones.
     """
     if not isinstance(after_deploy, list):

@@ -36,7 +36,7 @@ class TemplateChange:
     Attributes:
         changed_properties: Those with another declaration, their aliases, and those that derive from them,
             as `CodeSha256` does from `Code`.
-        overwritten_properties: Those that the deploy removed, or replaced whole as it does with code.
+        overwritten_properties: Those that the stack update removed, or replaced whole as it does with code.
     """
 
     def __init__(self, resource_type: str, old: DeploySnapshot, new: DeploySnapshot) -> None:
@@ -187,7 +187,7 @@ def _is_reset(prop: PropertyContext, value: Any, live: Properties) -> bool:
 
 
 def _list_replacing_properties(spec: ResourceType) -> set[str]:
-    """Return the properties whose change can make a deploy replace the resource under the same id.
+    """Return the properties whose change can make a stack update replace the resource under the same id.
 
     Some Cloud Control handlers update a resource by creating a new version. So any property counts if the
     schema has a read-only version.

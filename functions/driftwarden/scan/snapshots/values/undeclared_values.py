@@ -28,7 +28,10 @@ from driftwarden.secrets.by_path.aliases import get_aliases, get_ignoring_case
 
 
 def read_undeclared_values(result: ResourceScanResult, record: ResourceState) -> dict[str, Any]:
-    """Return the live values that neither the template nor cdkd's capture records, including secrets."""
+    """Return the editable live values that are in neither the template nor cdkd's state file.
+
+    Secrets are still in plain text.
+    """
     declared = get_template_values(result, record)
     captured = record.cdkd_capture or {}
     root = get_root_context(record.resource_type)
