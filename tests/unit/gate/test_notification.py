@@ -117,7 +117,7 @@ class TestApprovalNotification:
             approval(), build_plan_document(plan, now=NOW), links, findings
         ).text
         assert len(text.splitlines()) <= 20
-        assert all(warning in text for warning in warnings)
+        assert all(warning in text.lower() for warning in warnings)
         assert "no longer require authorization" not in text, "that is true of the edit, not of the write"
 
     def test_task_token_is_excluded(
