@@ -69,7 +69,10 @@ class ExpectedState:
         declares has a `suppression`.
         """
         if decisions is not None:
-            rule = "The live value equals the template; only the value that cdkd captured differs."
+            rule = (
+                "The live value equals the template. Only the value that cdkd recorded after its last "
+                "stack update differs."
+            )
             paths = self.record.template_paths
             decisions[:] = (
                 PathDecision(path, Verdict.EXPLAINED, rule, covers_nested=False) for path in paths
