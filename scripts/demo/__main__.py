@@ -149,7 +149,7 @@ def main(page_folder: Path) -> None:
     except CheckFailed as error:
         sys.exit(f"\nThe demo failed. {error}")
     progress.print_text("\nTo review and respond to edits in your browser, run `make demo-ui`.")
-    progress.print_text("To do this yourself, and to accept, ignore or keep an edit, follow docs/tutorial.md.")
+    progress.print_text("To try this, and to accept, ignore or keep an edit, follow docs/tutorial.md.")
 
 
 if __name__ == "__main__":

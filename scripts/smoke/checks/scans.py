@@ -28,7 +28,9 @@ class _Problem:
 def check_clean_scans(reports: Sequence[ScanReport]) -> Result:
     """Judge the deployed scanners' reports of stacks that nobody has edited."""
     failures = [f"A scan failed: {report.error.message}" for report in reports if report.error]
-    overlaps = [f"A scan overlapped a stack update: {item.during_deploy}" for item in reports if item.during_deploy]
+    overlaps = [
+        f"A scan overlapped a stack update: {item.during_deploy}" for item in reports if item.during_deploy
+    ]
     complete = [report for report in reports if not report.error and not report.during_deploy]
     problems = [item for report in complete for item in _list_problems(report.findings, report.resources)]
     checked = sum(report.summary.checked for report in complete)
