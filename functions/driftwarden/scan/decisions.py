@@ -32,15 +32,15 @@ _UNCHECKED_RULE: Final = (
 )
 _RULES_BY_KIND: Final = {
     Kind.UNDECLARED: "The value is undeclared and is not an AWS default",
-    Kind.ADDITION: ("This stack does not declare this child resource"),
+    Kind.ADDITION: "This stack does not declare this child resource",
     Kind.TEMPLATE_MISMATCH: (
         "Template mismatch: the live value equals the value that cdkd recorded after its last stack "
         "update, but not the template"
     ),
 }
 _REASONS_BY_CAUSE: Final = {
-    GapCause.MASKED: ("The stack's state has a mask in place of the expected value"),
-    GapCause.UNLISTED: ("The child resources could not be listed"),
+    GapCause.MASKED: "The stack's state has a mask in place of the expected value",
+    GapCause.UNLISTED: "The child resources could not be listed",
 }
 
 

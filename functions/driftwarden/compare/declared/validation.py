@@ -97,4 +97,4 @@ class ModelValidator:
             elif path and repr(value) not in self._returned[path]:
                 for keyword in list_violated_keywords(value, shape):
                     if not any(keyword in list_violated_keywords(other, shape) for other in returned):
-                        yield path, (f"violates the `{keyword}` constraint of the registry schema")
+                        yield path, f"violates the `{keyword}` constraint of the registry schema"

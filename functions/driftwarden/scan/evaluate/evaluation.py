@@ -378,7 +378,7 @@ def _iter_file_warnings(
         yield f"findings are ignored or rated by the rules in {rule_file}"
     uri = scanner.state.acceptances_uri
     if uri and SuppressionKind.ACCEPTANCE in kinds:
-        yield (f"some findings are suppressed by the accepted values in {uri}")
+        yield f"some findings are suppressed by the accepted values in {uri}"
 
 
 def _iter_ownership_warnings(results: Sequence[ResourceScanResult]) -> Iterator[str]:

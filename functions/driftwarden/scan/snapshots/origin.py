@@ -55,40 +55,40 @@ class DeploySignal(Enum):
     of the members, so do not rename them.
     """
 
-    CORRECT_BEFORE = Strength.PROOF, ("The last scan before the stack update found no drift in this value")
+    CORRECT_BEFORE = Strength.PROOF, "The last scan before the stack update found no drift in this value"
     STACK_EVENT = Strength.PROOF, "A stack event shows that CloudFormation deployed this value"
     UNWANTED_RESOURCE = Strength.PROOF, "CloudFormation failed to create or to delete the resource"
     EXPECTED_IS_PENDING = Strength.PROOF, "AWS is about to replace this value with the expected one"
     IMPLIED_BY_TEMPLATE = Strength.PROOF, "The new template omits this value, which turns it off or resets it"
 
-    PROPERTY_CHANGED = Strength.ASSUMPTION, ("A stack update changed this property")
-    RESOURCE_UPDATED = Strength.ASSUMPTION, ("A stack update changed the resource")
-    ATTACHMENT_CHANGED = Strength.ASSUMPTION, ("A stack update changed a resource that adds to this property")
-    OWNER_DEPLOYED = Strength.ASSUMPTION, ("The other stack that declares this policy was updated")
+    PROPERTY_CHANGED = Strength.ASSUMPTION, "A stack update changed this property"
+    RESOURCE_UPDATED = Strength.ASSUMPTION, "A stack update changed the resource"
+    ATTACHMENT_CHANGED = Strength.ASSUMPTION, "A stack update changed a resource that adds to this property"
+    OWNER_DEPLOYED = Strength.ASSUMPTION, "The other stack that declares this policy was updated"
     NO_OTHER_WRITER = (
         Strength.ASSUMPTION,
-        ("The value changed during a stack update, and CloudTrail shows no write by another principal"),
+        "The value changed during a stack update, and CloudTrail shows no write by another principal",
     )
-    DEPLOY_RUNNING = Strength.ASSUMPTION, ("A running stack update changes this field temporarily")
-    PENDING_APPLIED = Strength.ASSUMPTION, ("AWS applied a change that a stack update had left pending")
+    DEPLOY_RUNNING = Strength.ASSUMPTION, "A running stack update changes this field temporarily"
+    PENDING_APPLIED = Strength.ASSUMPTION, "AWS applied a change that a stack update had left pending"
     STILL_CREATING = (
         Strength.ASSUMPTION,
-        ("AWS is still creating the resource after a stack update in express mode"),
+        "AWS is still creating the resource after a stack update in express mode",
     )
     DETACHED_FOR_DELETION = (
         Strength.ASSUMPTION,
-        ("CloudFormation removes this value before it deletes the resource"),
+        "CloudFormation removes this value before it deletes the resource",
     )
     FIRST_READ = Strength.ASSUMPTION, "The first scan found this value, which AWS may have chosen"
     NEWLY_READ = Strength.ASSUMPTION, "A scan read this value for the first time, or in a new format"
-    RESOURCE_REPLACED = Strength.ASSUMPTION, ("A stack update replaced the resource")
+    RESOURCE_REPLACED = Strength.ASSUMPTION, "A stack update replaced the resource"
     FILLED_IN_BY_AWS = Strength.ASSUMPTION, "AWS has introduced this field, or chooses its value"
 
-    FAILED_DEPLOY = Strength.DOUBT, ("A failed stack update may have left this value")
+    FAILED_DEPLOY = Strength.DOUBT, "A failed stack update may have left this value"
 
     CHANGED_LATER = (
         Strength.NONE,
-        ("The value changed between two scans, after the stack update had already failed"),
+        "The value changed between two scans, after the stack update had already failed",
     )
     READ_LATE = (
         Strength.NONE,
@@ -97,7 +97,7 @@ class DeploySignal(Enum):
             "recent edit"
         ),
     )
-    NONE = Strength.NONE, ("No stack update can have set this value")
+    NONE = Strength.NONE, "No stack update can have set this value"
 
     def __init__(self, strength: Strength, description: str) -> None:
         self.strength = strength

@@ -130,7 +130,8 @@ class SideEffectFilter:
             return False
         field = result.watched and result.watched.fields.get(str(change.path[0]))
         if field and field.owned_by:
-            return False  # A deploy sets it through another resource, whose writes the search does not cover.
+            # A stack update sets it through another resource, whose writes the search does not cover.
+            return False
         # A protection was weakened if the change is high and undoing it is low. Replacing a parameter group,
         # for example, is high in both directions.
         undo = replace(change, expected=change.live, live=change.expected, unhashed=None)

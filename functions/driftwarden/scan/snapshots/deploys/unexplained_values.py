@@ -150,7 +150,7 @@ class UnexplainedValueFinder:
 
     @cached_property
     def _values_after_deploy(self) -> dict[str, Any]:
-        """The unhashed values after the stack update: as cdkd recorded them, or else as this scan read them."""
+        """The unhashed values after the update: as cdkd recorded them, or else as this scan read them."""
         return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
 
     def _get_earlier_value(self, path: PropertyPath) -> Any:

@@ -189,7 +189,7 @@ class UnreportedFinding:
         return result.live is None or overlaps(self.live.path, paths)
 
     def _resolve(self, record: ResourceState) -> Properties:
-        """Return a resource's resolved template, with properties named as in the values that cdkd recorded."""
+        """Return a resource's resolved template, with the property names that cdkd recorded."""
         template = replace(record, cdkd_capture=None)
         values = resolve_baseline(template, self.scanner.state, self.scanner.resolver).values
         if record.cdkd_capture is None:
