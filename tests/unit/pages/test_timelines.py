@@ -106,7 +106,7 @@ def test_edit_that_returns_in_the_second_of_its_revert_is_open() -> None:
 
 def test_ended_edit_keeps_its_acceptance() -> None:
     (row,) = list_rows(render("opened accepted ended"))
-    assert 'accepted 2026-03-12 12:00 UTC by ada (unverified) : "hotfix"' in row
+    assert 'accepted 2026-03-12 12:00 UTC by ada (reported) : "hotfix"' in row
 
 
 def test_findings_of_one_edit_share_a_row_until_their_states_differ() -> None:

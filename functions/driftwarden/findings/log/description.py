@@ -1,7 +1,7 @@
 """Puts the events of the log into words, so that `driftwarden history` and the history page agree.
 
 For example, one API call changed three properties of a queue, which logged three `opened` events. They become
-one `EventEntry`, with one title and `by alice (unverified)`. Names and reasons can be chosen by an attacker,
+one `EventEntry`, with one title and `by alice (reported)`. Names and reasons can be chosen by an attacker,
 so they are quoted where they could pass for Driftwarden's own words.
 """
 
@@ -58,7 +58,7 @@ class Actor(NamedTuple):
     """Who acted, such as `probably by bob`, and how far that name can be trusted. Empty if nobody acted."""
 
     text: str = ""
-    source: Literal["verified", "self-reported", "unverified", ""] = ""
+    source: Literal["verified", "self-reported", "reported", ""] = ""
 
     def __str__(self) -> str:
         if self.source:
@@ -120,7 +120,7 @@ class EventEntry:
         """Who acted, and how far that name can be trusted. For `reverted`, that is the requester.
 
         Only the approval gate can write its own log. A name there is `verified` if the gate got it from
-        CloudTrail, and otherwise `self-reported`. Every name in the scans' log is `unverified`, even if a
+        CloudTrail, and otherwise `self-reported`. Every name in the scans' log is `reported`, even if a
         scan took it from CloudTrail, because a scanner or a responder could put any name there.
         """
         event = self.first
@@ -130,9 +130,9 @@ class EventEntry:
         if not name or event.event is EventType.FAILED:
             return Actor()
         if event.author and event.certainty:
-            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {quote_name(event.author)}", "unverified")
+            return Actor(f"{AUTHOR_PREFIXES[event.certainty]} {quote_name(event.author)}", "reported")
         if event.event in SCAN_EVENTS:
-            return Actor(f"by {quote_name(name)}", "unverified")
+            return Actor(f"by {quote_name(name)}", "reported")
         if event.actor.endswith(SELF_REPORTED):
             return Actor(f"by {quote_name(name)}", "self-reported")
         return Actor(f"by {name}", "verified")
