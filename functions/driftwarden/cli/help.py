@@ -17,7 +17,7 @@ _CDKD_OPTIONS: Final = ("--source", "--state-bucket", "--state-prefix", "--stric
 _CDKD_SECTION: Final = {"If you use cdkd": _CDKD_OPTIONS}
 OPTION_SECTIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "What to compare": ("--all", "--stack-region", "--only", "--ignore-file"),
-    "What the deploy passes": ("--parameters", "--tags", "--change-set"),
+    "Inputs of the stack update": ("--parameters", "--tags", "--change-set"),
     "Which file to change": ("--template", "--write"),
     "Output": ("--fail-on", "--format", "--json", "--output", "--verbose"),
     "Respond": (

@@ -123,7 +123,7 @@ class OutputPath(click.Path):
             advice = f"Use --format {value}. {advice}"
         elif formats:
             advice = f"Use --format with one of: {', '.join(formats)}. {advice}"
-        self.fail(f"it takes a file, and {value} is a format. {advice}", param, ctx)
+        self.fail(f"this option takes a file name, but {value} is a format. {advice}", param, ctx)
 
 
 def _list_formats(context: click.Context | None) -> Sequence[str]:
@@ -245,9 +245,9 @@ def normalize_expiry(text: str) -> str:
 def check_acceptance_reason(reason: str, *, is_rule: bool, hint: str = "") -> None:
     """Raise UsageError if an acceptance cannot have this reason. `hint` says where to enter one."""
     if not reason.strip():
-        raise UsageError(f"Say why the change stays{hint}.")
+        raise UsageError(f"A reason is required. Say why the change should stay{hint}.")
     if is_rule and not has_readable_text(reason):
-        raise UsageError("--reason is too short for a rule. Say in words why the change stays.")
+        raise UsageError("--reason is too short for an ignore rule. Say in words why the change should stay.")
 
 
 def require_rule_reason(reason: str, *, by: str, hint: str = "") -> str:
@@ -255,7 +255,7 @@ def require_rule_reason(reason: str, *, by: str, hint: str = "") -> str:
     if by and not reason:
         return "managed by another tool"
     if not has_readable_text(reason):
-        raise UsageError(f"Say why the change is expected, in words{hint}.")
+        raise UsageError(f"An ignore rule needs a reason. Say why the change is expected, in words{hint}.")
     return reason
 
 
@@ -272,22 +272,22 @@ _regions_option = partial(
     click.option, "--stack-region", "regions", multiple=True, metavar="REGION", callback=_check_regions
 )
 stack_regions_option = _regions_option(
-    help="A region, or `all`; may be repeated. Default: AWS_REGION, or all regions for cdkd."
+    help="Region to search, or `all`; may be repeated. Default: AWS_REGION, or all regions for cdkd."
 )
-region_filter_option = _regions_option(help="Only the stacks in this region; may be repeated.")
+region_filter_option = _regions_option(help="Include only the stacks in this region; may be repeated.")
 
 account_option = click.option(
     "--account",
     default="",
     metavar="ID",
-    help="Account of the stack, if several stacks have its name.",
+    help="The stack's AWS account, if several accounts have a stack of that name.",
 )
 
 reports_option = click.option(
     "--reports-bucket",
     envvar=["DRIFTWARDEN_REPORTS_BUCKET", "REPORTS_BUCKET"],
     metavar="NAME",
-    help="Bucket with the reports and snapshots. Default: the deployment's.",
+    help="S3 bucket with the results of scheduled scans. Default: the Driftwarden deployment's bucket.",
 )
 
 
@@ -296,14 +296,16 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print only J
 interactive_option = click.option(
     "--interactive",
     is_flag=True,
-    help="Respond to one edit at a time. You can revert, keep, accept or ignore it.",
+    help="Respond to one edit at a time. You can revert the edit, keep it in the template, accept it or "
+    "ignore it.",
 )
 
 source_option = click.option(
     "--source",
     type=click.Choice([kind.value for kind in SourceKind]),
     callback=_parse_source,
-    help="Only the stacks that this tool deploys. Default: both, or cdkd if you name a state bucket.",
+    help="Include only cdkd stacks or only CloudFormation stacks. Default: both kinds, or only cdkd stacks "
+    "if you name a state bucket.",
 )
 
 _profile_option = click.option("--profile", metavar="NAME", help="AWS profile to use.")
@@ -312,7 +314,8 @@ connection_options = _combine_options(
     click.option(
         "--control-bucket",
         metavar="NAME",
-        help="Bucket with the accepted values and the rule file. Default: the deployment's.",
+        help="S3 bucket with the accepted values and the ignore rules. Default: the Driftwarden "
+        "deployment's bucket.",
     ),
     _profile_option,
     click.option(
@@ -325,21 +328,22 @@ connection_options = _combine_options(
     click.option(
         "--verbose",
         is_flag=True,
-        help="Show more, such as what was not compared. `drift` and `explain` add each finding's rule code. "
-        "It prints debug lines too.",
+        help="Show more, such as what was not compared. `drift` and `explain` also name the rule that set "
+        "each finding's severity. Debug logs are printed too.",
     ),
     source_option,
     click.option(
         "--state-bucket",
         envvar="CDKD_STATE_BUCKET",
         metavar="NAME",
-        help="Only for cdkd: its state bucket. Default: the one in ./cdk.json, or cdkd-state-ACCOUNT.",
+        help="The S3 bucket with cdkd's state. Default: the bucket named in ./cdk.json, or "
+        "cdkd-state-ACCOUNT.",
     ),
     click.option(
         "--state-prefix",
         default="cdkd",
         show_default=True,
-        help="Only for cdkd: the key prefix of its state.",
+        help="The S3 key prefix of cdkd's state.",
     ),
 )
 
@@ -348,7 +352,7 @@ deployment_option = click.option(
     default=DEFAULT_DEPLOYMENT,
     show_default=True,
     metavar="NAME",
-    help="Name of the stack in which Driftwarden is installed, in any region.",
+    help="Name of Driftwarden's own CloudFormation stack, which can be in any region.",
 )
 
 deployment_options = _combine_options(
@@ -379,7 +383,7 @@ fail_on_option = click.option(
 ignore_file_option = click.option(
     "--ignore-file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Use this rule file instead of the stored one.",
+    help="Use this local rule file, not the one in S3.",
 )
 
 
@@ -394,15 +398,16 @@ response_options = _combine_options(
         "--expires",
         metavar="YYYY-MM-DD",
         callback=parse_expiry,
-        help="The last day (UTC) on which this applies.",
+        help="The last day (UTC) on which the findings are suppressed.",
     ),
     click.option(
         "--ignore-file",
         type=click.Path(dir_okay=False, path_type=Path),
         callback=_check_folder,
-        help="Write a rule to this local file, which needs no deployment. It is created if it is missing.",
+        help="Write an ignore rule to this local file, which is created if it is missing. This works "
+        "without a Driftwarden deployment.",
     ),
-    click.option("-y", "--yes", is_flag=True, help="Skip confirmation."),
+    click.option("-y", "--yes", is_flag=True, help="Do not ask for confirmation."),
 )
 """For `accept` and `ignore`."""
 

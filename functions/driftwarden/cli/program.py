@@ -31,7 +31,7 @@ from driftwarden.version import __version__
 
 COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
     "With only AWS credentials": (drift, explain, keep, accept, ignore, predeploy, permissions, init),
-    "With a deployment": (ui, status, history, scan, revert, rules, doctor),
+    "With Driftwarden deployed in AWS": (ui, status, history, scan, revert, rules, doctor),
     "Without AWS": (types, completion),
 }
 """The commands that `--help` lists, by what they need."""
@@ -44,18 +44,20 @@ COMMAND_SECTIONS: Final[Mapping[str, Sequence[click.Command]]] = {
     context_settings={"help_option_names": ["-h", "--help"]},
     examples={
         "drift Shop": "Compare the stack Shop with its live resources",
-        "status": "List the open findings of a deployment",
+        "status": "List the open findings of the scheduled scans",
     },
 )
 @click.version_option(__version__, prog_name="driftwarden")
 def program() -> None:
-    """Find and revert drift: changes to AWS resources that no deploy made.
+    """Find and revert drift: changes made to a stack's resources without updating the stack.
 
     Driftwarden compares CloudFormation stacks, including those of the CDK and SAM, with their live resources.
-    It also supports cdkd, a tool that deploys CDK apps without CloudFormation.
+    It also supports cdkd, a tool that deploys CDK apps without CloudFormation. A change made outside a stack
+    update is called an edit. Each difference that an edit causes is a finding, which has an id.
 
-    To scan on a schedule and get alerts, install Driftwarden in your account. That installation is called a
-    deployment. Without one, `accept` and `ignore` write to the file that you name with --ignore-file.
+    This CLI works on its own. To scan on a schedule and get alerts, also deploy Driftwarden in your AWS
+    account. Without that Driftwarden deployment, `accept` and `ignore` write to the local file that you name
+    with --ignore-file.
     """
 
 

@@ -372,7 +372,9 @@ def test_invalid_ignore_file_error_names_file(run: CliRunner, tmp_path: Path, te
     assert result.out == ""
 
 
-@pytest.mark.parametrize(("arguments", "heading"), [((), "With a deployment:"), (("revert",), "Commands:")])
+@pytest.mark.parametrize(
+    ("arguments", "heading"), [((), "With Driftwarden deployed in AWS:"), (("revert",), "Commands:")]
+)
 def test_missing_command_prints_help(run: CliRunner, arguments: tuple[str, ...], heading: str) -> None:
     result = run(*arguments)
     assert result.status == 1

@@ -83,7 +83,9 @@ def test_every_option_of_drift_is_named_in_its_help_and_described_in_the_referen
 
 def test_commands_are_grouped_by_what_they_need() -> None:
     text = program.get_help(click.Context(program))
-    alone, _, deployed = text.partition("With only AWS credentials:")[2].partition("With a deployment:")
+    alone, _, deployed = text.partition("With only AWS credentials:")[2].partition(
+        "With Driftwarden deployed in AWS:"
+    )
 
     assert re.search(r"\n  drift +Compare ", alone)
     assert re.search(r"\n  scan +Run the deployed scanners now", deployed)

@@ -69,7 +69,7 @@ def request_completion(words: str) -> dict[str, str]:
     ("arguments", "variables", "expected"),
     [
         ("--version", {}, "driftwarden, version"),
-        ("--help", {}, "With a deployment:"),
+        ("--help", {}, "With Driftwarden deployed in AWS:"),
         ("drift --help", {}, "--remove-undeclared"),
         ("revert request --help", {}, "--reason"),
         ("completion zsh", {}, "zsh_complete"),

@@ -32,7 +32,7 @@ class AcceptOptions(ResponseOptions):
         for name in self.names:
             if ":" in name and not name.startswith("arn:"):
                 raise UsageError(
-                    f"To accept {name}, name only its finding's id. `driftwarden status` and "
+                    f"To accept {name}, give the id of its finding instead. `driftwarden status` and "
                     "`driftwarden drift` print the ids."
                 )
         if not self.withdraw:
@@ -48,14 +48,14 @@ class AcceptOptions(ResponseOptions):
     cls=DocumentedCommand,
     examples={
         "accept FINDING_ID --reason 'longer timeout for the import'": "Accept a value",
-        "accept Shop --reason 'reviewed' --expires 2099-01-31": "Accept a stack's findings until a day",
-        "accept FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Accept a value without a deployment",
-        "accept FINDING_ID --withdraw": "Let it alert again",
+        "accept Shop --reason 'reviewed' --expires 2099-01-31": "Accept a stack's findings until a date",
+        "accept FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Accept a value in a local file",
+        "accept FINDING_ID --withdraw": "Stop accepting the value, so that the finding alerts again",
     },
     exit_statuses={
         0: "Success.",
-        1: "An error, or you declined.",
-        2: "A named stack has a critical finding, or one that cannot be accepted.",
+        1: "An error occurred, or you declined.",
+        2: "Some findings of a named stack, such as critical ones, were not accepted.",
     },
 )
 @click.argument("names", nargs=-1, required=True, metavar="ID|STACK...")
@@ -68,11 +68,12 @@ class AcceptOptions(ResponseOptions):
 def accept(options: AcceptOptions) -> int:
     """Accept live values as correct, so that their findings stop alerting.
 
-    Name findings by their ids. A stack, or a pattern such as 'Shop-*', selects all its open findings. The
-    command shows the values, and asks first.
+    Name findings by their ids. A stack name, or a pattern such as 'Shop-*', selects all open findings of
+    those stacks, except that you must name a critical finding by its id. The CLI shows the values and asks
+    for confirmation.
 
-    If a value changes again, you get a new finding. The template stays as it is, so a deploy can overwrite
-    the value. To put the value in the template, use `keep`.
+    Only the current value is accepted: if it changes again, you get a new finding. The template is not
+    changed, so a later stack update can overwrite the value. To put the value in the template, use `keep`.
     """
     from driftwarden.cli.commands.accept.run import run_accept
 

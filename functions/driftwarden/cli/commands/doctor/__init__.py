@@ -21,25 +21,26 @@ class DoctorOptions(DeploymentOptions):
     cls=DocumentedCommand,
     examples={
         "doctor": "Check the deployment named Driftwarden",
-        "doctor --send-test": "Also send a test message to each topic",
-        "doctor --deployment Staging --json": "Check another one from a script",
+        "doctor --send-test": "Also send a test message to each SNS topic",
+        "doctor --deployment Staging --json": "Check the deployment named Staging, from a script",
     },
     exit_statuses={
         0: "No check failed. Warnings and drift are not failures.",
-        1: "A check failed, or an error.",
+        1: "A check failed, or an error occurred.",
     },
 )
 @click.option(
     "--send-test",
     is_flag=True,
-    help="Also publish a test message to each topic, including the pager's. You need sns:Publish.",
+    help="Also publish a test message to each SNS topic, including the topic that pages on-call. You need "
+    "sns:Publish.",
 )
 @deployment_options
 @pass_options(DoctorOptions)
 def doctor(options: DoctorOptions) -> int:
-    """Check that a deployment scans and can send alerts.
+    """Check that the Driftwarden deployment is scanning and can send alerts.
 
-    It changes nothing. Each warning or failure is followed by its fix.
+    The checks change nothing. Each warning or failure says how to fix it.
     """
     from driftwarden.cli.commands.doctor.run import run_doctor
 

@@ -126,13 +126,15 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 @click.option(
     "--undeclared",
     type=click.Choice(["report", "drift", "ignore"]),
-    help="Whether undeclared values and additions are only reported, count as drift, or are left out. "
-    "Default: drift. For cdkd without --strict: report.",
+    help="How to treat values and attachments that the template does not declare: `report` lists them "
+    "without counting them as drift, `drift` counts them, and `ignore` leaves them out. Default: drift, or "
+    "report for cdkd stacks without --strict.",
 )
 @click.option(
     "--strict",
     is_flag=True,
-    help="Treat cdkd stacks like CloudFormation stacks: use the snapshot, and count every finding as drift.",
+    help="Treat cdkd stacks like CloudFormation stacks: compare with the snapshot that scheduled scans "
+    "store, and count every finding as drift.",
 )
 @deployment_option
 @ignore_file_option
@@ -140,22 +142,23 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     "--only",
     multiple=True,
     metavar="ID|RESOURCE[:PATH]",
-    help="Only this finding, resource or property. It may be repeated, and also limits --accept and "
-    "--revert. RESOURCE is a logical id, or a CDK construct path such as Shop/Orders.",
+    help="Only this finding, resource or property. The option may be repeated, and also limits what "
+    "--accept and --revert change. RESOURCE is a logical id, or a CDK construct path such as Shop/Orders.",
 )
 @click.option(
     "--format",
     "output_format",
     type=click.Choice(_OUTPUT_FORMATS),
     metavar="NAME",
-    help=f"One of: {', '.join(_OUTPUT_FORMATS)}. The last has no names or values, so you can post it.",
+    help=f"One of: {', '.join(_OUTPUT_FORMATS)}. Use diagnostics for bug reports, because it omits names "
+    "and values.",
 )
 @output_option
 @fail_on_option
 @reports_option
 @interactive_option
 @click.option(
-    "--accept", is_flag=True, help="Accept the live values as correct. The template stays as it is."
+    "--accept", is_flag=True, help="Accept the live values as correct. The template is not changed."
 )
 @click.option(
     "--reason", default="", help="With --accept: why the values are correct. Reports and alerts show it."
@@ -170,7 +173,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
 @click.option(
     "--remove-undeclared",
     is_flag=True,
-    help="With --revert: also remove what was added. This covers undeclared values and additions.",
+    help="With --revert: also remove values and attachments that the template does not declare.",
 )
 @click.option("--dry-run", is_flag=True, help="With --accept or --revert: only print the plan.")
 @click.option(

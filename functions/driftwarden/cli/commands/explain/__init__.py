@@ -57,13 +57,13 @@ class ExplainOptions(ScannerDataOptions):
 def explain(options: ExplainOptions) -> int:
     """Show a finding's values, who made the edit, and how to respond.
 
-    Name a finding's id, or a resource: by its physical name, its ARN, its CDK construct path (such as
-    Shop/Orders), or its stack and logical id. An id is enough for any account and region that the deployment
-    scans, and shows only that edit. --verbose shows the whole resource, its history, more commands, and why
-    each value is or is not a finding.
+    Name a finding by its id to see only that edit. The id is enough in any account and region that the
+    Driftwarden deployment scans. Or name a resource by its physical name, its ARN, its CDK construct path
+    (such as Shop/Orders), or its stack and logical id. --verbose shows the whole resource, its history, more
+    commands, and why each value is or is not a finding.
 
-    If you name only a stack, it shows whether the deployment scans it, its last scan, and why each finding
-    did or did not alert.
+    If you name only a stack, the output shows whether scheduled scans cover the stack, when it was last
+    scanned, and why each finding did or did not alert.
     """
     from driftwarden.cli.commands.explain.run import run_explain
 

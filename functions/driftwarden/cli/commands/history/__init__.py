@@ -61,7 +61,7 @@ class HistoryOptions(ScannerDataOptions, FormatOptions):
     cls=DocumentedCommand,
     examples={
         "history Shop": "Show what happened to one stack",
-        "history --search acme-receipts": "Find each edit of a bucket, also a reverted one",
+        "history --search acme-receipts": "Find every edit of a bucket, including reverted edits",
         "history --since 2026-01-01 --until 2026-03-31 --format csv": "Export a quarter, for an audit",
     },
 )
@@ -72,14 +72,21 @@ class HistoryOptions(ScannerDataOptions, FormatOptions):
     default="",
     metavar="TIME",
     callback=_parse_time,
-    help="First day or time (UTC), such as 2026-01-31T08:15.",
+    help="Start of the period, as a UTC day or time such as 2026-01-31T08:15.",
 )
-@click.option("--until", default="", metavar="TIME", callback=_parse_time, help="Last day or time (UTC).")
+@click.option(
+    "--until",
+    default="",
+    metavar="TIME",
+    callback=_parse_time,
+    help="End of the period (inclusive), as a UTC day or time.",
+)
 @click.option(
     "--search",
     default="",
     metavar="TEXT",
-    help="Only the edits that have each word, such as a resource's name, a value, or by:AUTHOR.",
+    help="Show only the edits that match every word, such as a resource's name or a value. Use by:NAME to "
+    "search for who made the edit.",
 )
 @click.option(
     "--format",
@@ -92,10 +99,11 @@ class HistoryOptions(ScannerDataOptions, FormatOptions):
 @scanner_data_options
 @pass_options(HistoryOptions)
 def history(options: HistoryOptions) -> int:
-    """Show when findings opened, changed and ended.
+    """Show when findings opened, changed and closed.
 
-    Name stacks (also deleted ones), patterns, CDK construct paths such as Shop/Orders, finding ids or
-    account ids. Without a name, a search or a time, it prints the last 30 days of all stacks.
+    Name stacks (including deleted stacks), patterns, CDK construct paths such as Shop/Orders, finding ids or
+    account ids. Without a name, --search, --since or --until, the output covers the last 30 days of all
+    stacks.
     """
     from driftwarden.cli.commands.history.run import run_history
 

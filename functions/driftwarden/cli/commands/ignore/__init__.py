@@ -42,10 +42,11 @@ class IgnoreOptions(ResponseOptions):
             )
         if self.by and self.all_stacks:
             raise UsageError(
-                "--by cannot be combined with --all-stacks. To widen its rule, use --stack PATTERN."
+                "--by cannot be combined with --all-stacks. To apply the rule to more stacks, use --stack "
+                "PATTERN."
             )
         if self.stack_pattern and not self.by:
-            raise UsageError("--stack widens the rule of --by. Add --by, or use --all-stacks.")
+            raise UsageError("--stack works only together with --by. Add --by, or use --all-stacks.")
         if not self.withdraw:
             require_rule_reason(self.reason, by=self.by, hint=", with --reason")
         for finding_id in self.ids:
@@ -56,8 +57,8 @@ class IgnoreOptions(ResponseOptions):
     cls=DocumentedCommand,
     examples={
         "ignore FINDING_ID --reason 'set by the scheduler'": "Ignore an edit of one resource",
-        "ignore FINDING_ID --reason 'billing tag' --all-stacks": "Ignore it in every stack",
-        "ignore FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Ignore it without a deployment",
+        "ignore FINDING_ID --reason 'billing tag' --all-stacks": "Ignore the same edit in every stack",
+        "ignore FINDING_ID --reason 'tuned' --ignore-file ignore.toml": "Write the rule to a local file",
         "ignore FINDING_ID --withdraw": "Remove the rule",
     },
 )
@@ -65,36 +66,47 @@ class IgnoreOptions(ResponseOptions):
 @click.option(
     "--reason", default="", help="Why the edit is expected. Required, except with --by or --withdraw."
 )
-@click.option("--by", default="", metavar="ROLE", help="Hide only this role's values of this property.")
+@click.option(
+    "--by",
+    default="",
+    metavar="ROLE",
+    help="Suppress changes to this property when CloudTrail attributes them solely to ROLE. Critical "
+    "findings still alert.",
+)
 @click.option(
     "--stack",
     "stack_pattern",
     default="",
     metavar="PATTERN",
-    help="With --by, cover all matching stacks, as in 'pr-*'.",
+    help="With --by: apply the rule to all stacks that match, such as 'pr-*'.",
 )
 @click.option(
     "--max-severity",
     type=click.Choice([level.value for level in SeverityLevel]),
     callback=parse_severity,
-    help="Hide nothing more severe, even if the finding got worse after its alert.",
+    help="Suppress nothing above this severity, even if the finding has become more severe since you were "
+    "alerted.",
 )
 @click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
-@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that hide the findings.")
+@click.option("--withdraw", is_flag=True, help="Remove the ignore rules that suppress these findings.")
 @response_options
 @deployment_option
 @reports_option
 @connection_options
 @pass_options(IgnoreOptions)
 def ignore(options: IgnoreOptions) -> int:
-    """Add ignore rules that hide findings, now and later.
+    """Add ignore rules that suppress findings, now and in later scans.
 
-    It shows what the rule would hide, and asks first. For a low or medium finding, the rule hides any value
-    of this property, up to that severity. For a high or critical one, it hides only this value. With
-    --all-stacks, it covers every resource of that type, or of all types for a low or medium tag.
+    The CLI shows which findings the rule would suppress, and asks for confirmation. For a low or medium
+    finding, the rule suppresses any value of the property, up to the finding's severity. For a high or
+    critical finding, it suppresses only the current value.
 
-    For a pipeline or a scheduler, use --by with the name or ARN of its role. Anyone else's edit then still
-    alerts, and so does a more severe or critical value.
+    With --all-stacks, the rule covers every resource of the same type. If the finding is a low or medium
+    change of a tag, it covers that tag on resources of all types.
+
+    For changes made by automation, such as a pipeline or a scheduler, use --by with the name or ARN of its
+    IAM role. An edit by anyone else then still alerts, and so does a value that is critical or more severe
+    than the rule allows.
     """
     from driftwarden.cli.commands.ignore.run import run_ignore
 

@@ -44,26 +44,30 @@ class InitOptions(ConnectionOptions):
     metavar="ADDRESS",
     help="Email address, HTTPS URL or SQS queue ARN for alerts; may be repeated.",
 )
-@click.option("--allow-reverts", is_flag=True, help="Let the deployment revert edits after an approval.")
+@click.option(
+    "--allow-reverts", is_flag=True, help="Allow Driftwarden to revert edits after a second person approves."
+)
 @click.option(
     "-o",
     "--output",
     type=OutputPath(dir_okay=False, path_type=Path),
-    help="File to create or extend. Default: watched-stacks.toml, in infra/ if that exists.",
+    help="File to create or extend. Default: watched-stacks.toml, in the folder infra/ if that folder "
+    "exists.",
 )
 @click.option("-y", "--yes", is_flag=True, help="Do not ask before adding to an existing file.")
 @stack_regions_option
 @connection_options
 @pass_options(InitOptions)
 def init(options: InitOptions) -> int:
-    """Write a configuration file, from which `make deploy` creates a deployment.
+    """Write the configuration file that `make deploy` uses to deploy Driftwarden.
 
-    Without names, the deployment will watch all current and future stacks of the regions that this command
-    searches. A pattern limits that fleet to the stacks that match. A name gives that stack its own Lambda
-    function.
+    Without stack names, Driftwarden will discover and scan all current and future stacks in the regions that
+    `init` searches. The discovered stacks are called a fleet. A pattern limits the fleet to the stacks that
+    match. A stack that you name exactly gets its own Lambda function instead.
 
-    The file lists the secrets that the stacks reference, for you to review. The command reads no secret
-    value. If the file exists, it shows the new tables and asks before it appends them.
+    The file lists the secrets that the stacks reference, because scans may read those secrets to compare the
+    properties that use them. Review that list. `init` itself reads no secret value. If the file exists,
+    `init` shows the new settings and asks before it appends them.
     """
     from driftwarden.cli.commands.init.run import run_init
 

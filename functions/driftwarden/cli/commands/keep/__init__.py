@@ -53,9 +53,9 @@ class KeepOptions(ScannerDataOptions):
         "keep Shop --template template.yaml --only FINDING_ID --write": "Write one value into the file",
     },
     exit_statuses={
-        0: "No finding was refused. A parameter or CDK app may still need a change.",
-        1: "An error.",
-        2: "A finding was refused. The output says why.",
+        0: "Success. You may still have to change a parameter or the CDK app.",
+        1: "An error occurred.",
+        2: "A value could not be kept. The output says why.",
     },
 )
 @click.argument("stack", metavar="STACK|ID")
@@ -65,13 +65,16 @@ class KeepOptions(ScannerDataOptions):
     metavar="FILE",
     help="The stack's CloudFormation or SAM template, or the output of `cdk synth`. Default: cdk.out.",
 )
-@click.option("--write", is_flag=True, help="Change the file. In a terminal, it asks first.")
+@click.option(
+    "--write", is_flag=True, help="Apply the diff to the file. In a terminal, you are asked to confirm."
+)
 @click.option("-y", "--yes", is_flag=True, help="Do not ask before --write changes the file.")
 @click.option(
     "--only",
     multiple=True,
     metavar="ID|RESOURCE[:PATH]",
-    help="Keep only this finding, resource or property; may be repeated. A critical finding must be named.",
+    help="Keep only this finding, resource or property; may be repeated. A critical finding is kept only if "
+    "you name it.",
 )
 @stack_regions_option
 @json_option
@@ -81,8 +84,9 @@ class KeepOptions(ScannerDataOptions):
 def keep(options: KeepOptions) -> int:
     """Write live values into the stack's template, for example after a hotfix.
 
-    It prints a diff of your template file, and applies it if you add --write. For a CDK app, it prints the
-    construct and the value to set. It changes nothing in AWS. With a finding's id, it keeps only that value.
+    The CLI prints a diff of your template file, and applies the diff if you add --write. For a CDK app, it
+    prints the construct and the value to set instead. Nothing is changed in AWS. If you give a finding's id,
+    only that value is kept.
     """
     from driftwarden.cli.commands.keep.run import run_keep
 

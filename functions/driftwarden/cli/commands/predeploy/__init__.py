@@ -50,8 +50,8 @@ class PredeployOptions(ScannerDataOptions, FormatOptions):
     },
     exit_statuses={
         0: "No edit is at risk.",
-        1: "The deploy may overwrite an edit, or may fail because of one.",
-        2: "The effect of the deploy could not be determined, or an error.",
+        1: "The stack update may overwrite an edit, or may fail because of an edit.",
+        2: "The effect of the stack update is unknown, or an error occurred.",
     },
 )
 @click.argument("arguments", nargs=-1, required=True, metavar="TEMPLATE|FOLDER [STACK]...")
@@ -59,16 +59,19 @@ class PredeployOptions(ScannerDataOptions, FormatOptions):
     "--parameters",
     multiple=True,
     metavar="[STACK:]KEY=VALUE",
-    help="A parameter that the deploy passes; may be repeated. Others keep their deployed values.",
+    help="A parameter that you will pass to the stack update; may be repeated. Other parameters keep their "
+    "deployed values.",
 )
 @click.option(
     "--tags",
     multiple=True,
     metavar="KEY=VALUE",
-    help="A stack tag that the deploy passes; may be repeated.",
+    help="A stack tag that you will pass to the stack update; may be repeated.",
 )
 @click.option(
-    "--change-set", metavar="NAME", help="Check this change set. The only argument is then the stack."
+    "--change-set",
+    metavar="NAME",
+    help="Check this change set instead of a template. Give the stack's name as the only argument.",
 )
 @stack_region_option
 @json_option
@@ -81,11 +84,11 @@ class PredeployOptions(ScannerDataOptions, FormatOptions):
 @scanner_data_options
 @pass_options(PredeployOptions)
 def predeploy(options: PredeployOptions) -> int:
-    """Warn before a deploy overwrites an edit.
+    """Warn before a stack update overwrites an edit.
 
-    Name a template file and its stack, or the folder that `cdk synth` writes. For each finding, it prints the
-    deployed, live and new values, and what the deploy would do to the edit. Accepted and ignored findings are
-    included. It changes nothing in AWS.
+    Name a template file and its stack, or the folder that `cdk synth` writes. For each finding, the CLI
+    prints the deployed, live and new values, and what the stack update would do to the edit. Accepted and
+    ignored findings are included, because the update can overwrite them too. Nothing is changed in AWS.
     """
     from driftwarden.cli.commands.predeploy.run import run_predeploy
 

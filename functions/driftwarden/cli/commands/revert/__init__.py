@@ -56,12 +56,12 @@ class DecisionOptions(PlanOptions):
 def revert() -> None:
     """Undo edits after a second person approves.
 
-    One person requests a revert, and a second person approves its plan. Driftwarden then makes the writes.
-    This works only if you allowed reverts when you installed it. To revert with your own credentials instead,
-    use `drift --revert`.
+    One person requests a revert, and Driftwarden prepares a plan: the list of changes that it would make in
+    AWS. It makes those changes after a second person approves the plan. This works only if you allowed
+    reverts when you installed Driftwarden. To revert with your own credentials instead, use `drift --revert`.
 
-    PLAN_ID is the id that `revert request` prints, or the name of the waiting execution in the Step
-    Functions console. The first 12 characters of an id are enough.
+    PLAN_ID is the id that `revert request` prints, or the name of the waiting execution in the Step Functions
+    console. The first 12 characters of an id are enough.
     """
 
 
@@ -72,7 +72,11 @@ def revert() -> None:
     },
 )
 @click.argument("names", nargs=-1, required=True, metavar="ID...|[ACCOUNT/]STACK")
-@click.option("--remove-undeclared", is_flag=True, help="With a stack: also remove what was added by hand.")
+@click.option(
+    "--remove-undeclared",
+    is_flag=True,
+    help="When you name a stack: also remove values and attachments that the template does not declare.",
+)
 @stack_region_option
 @source_option
 @_reason_option
@@ -81,9 +85,9 @@ def revert() -> None:
 def request(options: RequestOptions) -> int:
     """Request a revert of findings, or of a whole stack.
 
-    Nothing changes until the plan is approved. The plan leaves out a write that may reopen access or lose
-    data, unless you name its finding's id. A CDK construct path, such as Shop/Orders, in place of STACK
-    selects that construct.
+    Nothing changes until the plan is approved. If undoing an edit may reopen access or lose data, the plan
+    leaves that edit out unless you name its finding by id. To revert only one CDK construct, give its path,
+    such as Shop/Orders, in place of STACK.
     """
     from driftwarden.cli.commands.revert.run import request_revert
 
@@ -91,7 +95,7 @@ def request(options: RequestOptions) -> int:
 
 
 @revert.command(
-    examples={"revert show PLAN_ID": "Review the writes, or follow their progress"},
+    examples={"revert show PLAN_ID": "Review the planned changes, or follow their progress"},
 )
 @click.argument("plan_id")
 @deployment_options
@@ -117,14 +121,14 @@ def list_requests(options: DeploymentOptions) -> int:
 
 
 @revert.command(
-    examples={"revert approve PLAN_ID --reason 'checked with the team'": "Start the revert"},
+    examples={"revert approve PLAN_ID --reason 'checked with the team'": "Approve the revert"},
 )
 @click.argument("plan_id")
 @_reason_option
 @deployment_options
 @pass_options(DecisionOptions)
 def approve(options: DecisionOptions) -> int:
-    """Print a plan and approve all of it. In a terminal, it asks first."""
+    """Print a plan and approve all of its changes. In a terminal, you are asked to confirm."""
     from driftwarden.cli.commands.revert.run import approve_plan
 
     return approve_plan(options)
@@ -152,7 +156,7 @@ def cancel(options: DecisionOptions) -> int:
 @deployment_options
 @pass_options(DecisionOptions)
 def reject(options: DecisionOptions) -> int:
-    """Reject a plan, so that none of its writes is made."""
+    """Reject a plan, so that none of its changes is made."""
     from driftwarden.cli.commands.revert.run import reject_plan
 
     return reject_plan(options)

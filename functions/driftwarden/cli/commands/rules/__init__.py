@@ -30,10 +30,11 @@ class LocalFileOptions(ControlOptions):
 def rules() -> None:
     """Show, validate and store the rule file.
 
-    The rule file has ignore rules, changed severities, exclusions and alert settings. It is stored in the
-    deployment's S3 bucket. To change it, save the output of `rules show`, edit it, and store it.
+    The rule file contains ignore rules, your changes to severities, the stacks to exclude from scans, and
+    alert settings. It is stored in an S3 bucket of the Driftwarden deployment. To change the file, save the
+    output of `rules show`, edit it, and upload it with `rules store`.
 
-    The ignore rules of cdkd stacks are in a second rule file, in cdkd's state bucket. Select it with
+    The ignore rules of cdkd stacks are in a second rule file, in cdkd's state bucket. Select that file with
     `--source cdkd`.
     """
 
@@ -47,7 +48,8 @@ def rules() -> None:
 def show(options: ControlOptions) -> int:
     """Print the stored rule file.
 
-    Do not delete its `driftwarden-version` comment. `rules store` uses it to detect someone else's change.
+    Keep the `driftwarden-version` comment when you edit the output. `rules store` uses that comment to detect
+    whether someone else has changed the stored file in the meantime.
     """
     from driftwarden.cli.commands.rules.run import show_rules
 
@@ -62,7 +64,7 @@ def show(options: ControlOptions) -> int:
 @connection_options
 @pass_options(LocalFileOptions)
 def validate(options: LocalFileOptions) -> int:
-    """Check a rule file, without a request to AWS."""
+    """Check a local rule file for errors, without calling AWS."""
     from driftwarden.cli.commands.rules.run import validate_rules
 
     return validate_rules(options)
@@ -76,9 +78,9 @@ def validate(options: LocalFileOptions) -> int:
 @connection_options
 @pass_options(LocalFileOptions)
 def store(options: LocalFileOptions) -> int:
-    """Validate a rule file and store it.
+    """Validate a local rule file and store it in S3.
 
-    It refuses if someone has changed the stored file since you ran `rules show`.
+    Nothing is stored if someone else has changed the stored file since you ran `rules show`.
     """
     from driftwarden.cli.commands.rules.run import store_rules
 

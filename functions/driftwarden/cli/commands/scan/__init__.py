@@ -31,12 +31,12 @@ class ScanOptions(DeploymentOptions):
 @click.command(
     cls=DocumentedCommand,
     examples={
-        "scan": "Scan all of the deployment's stacks",
+        "scan": "Scan every stack that scheduled scans cover",
         "scan Shop --account 444455556666": "Scan one stack of another account",
     },
     exit_statuses={
         0: "No drift.",
-        1: "Drift, or an error.",
+        1: "Drift was found, or an error occurred.",
         2: "Something could not be compared, or a scan was skipped.",
     },
 )
@@ -49,11 +49,11 @@ class ScanOptions(DeploymentOptions):
 def scan(options: ScanOptions) -> int:
     """Run the deployed scanners now, and print the results.
 
-    The scanners are the deployment's Lambda functions. Name the stacks to scan, in any account and region.
-    Without names, they scan all of the deployment's stacks. To compare stacks with your own credentials
-    instead, use `drift`.
+    The scanners are the Lambda functions that run Driftwarden's scheduled scans. Name the stacks to scan, in
+    any account and region, or a fleet (a set of stacks that Driftwarden discovers). Without names, every
+    stack that they cover is scanned. To compare stacks with your own credentials instead, use `drift`.
 
-    `status` shows the results at once. Alerts follow within a few minutes.
+    `status` shows the results immediately. Alerts follow within a few minutes.
     """
     from driftwarden.cli.commands.scan.run import run_scan
 

@@ -56,7 +56,10 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
         "status 'Shop-*' --all --verbose": "Show everything about some stacks",
         "status --format html -o drift-report/": "Save the findings as web pages",
     },
-    exit_statuses={0: "The findings were listed, even if there is drift.", 1: "An error, or no deployment."},
+    exit_statuses={
+        0: "The findings were listed, even if there is drift.",
+        1: "An error occurred, or no Driftwarden deployment was found.",
+    },
 )
 @names_argument
 @region_filter_option
@@ -64,14 +67,19 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
     "--severity",
     type=click.Choice([level.value for level in SeverityLevel]),
     callback=parse_severity,
-    help="Only this severity and higher.",
+    help="List only findings of this severity or higher.",
 )
-@click.option("--owner", default="*", metavar="PATTERN", help="Only the stacks of this owner.")
+@click.option(
+    "--owner",
+    default="*",
+    metavar="PATTERN",
+    help="List only the stacks of this owner (the team that gets their alerts).",
+)
 @click.option(
     "--all",
     "show_suppressed",
     is_flag=True,
-    help="Also list hidden findings, such as accepted and ignored ones.",
+    help="Also list suppressed findings, such as accepted and ignored ones.",
 )
 @click.option(
     "--format",
@@ -84,17 +92,18 @@ class StatusOptions(ScannerDataOptions, FormatOptions):
     "-o",
     "--output",
     type=OutputPath(writable=True),
-    help="Write to a file. For html, name a FOLDER/ to also get each stack's page.",
+    help="Write to a file. With --format html, name a folder with a final slash to also get a page for each "
+    "stack.",
 )
 @interactive_option
 @scanner_data_options
 @pass_options(StatusOptions)
 def status(options: StatusOptions) -> int:
-    """List the open findings of all stacks that the deployment scans.
+    """List the open findings of all stacks that scheduled scans cover.
 
-    It reads the deployment's last reports, and scans nothing. To narrow the list, name stacks, patterns, CDK
-    construct paths such as Shop/Orders, finding ids or account ids. --verbose adds the values of each edit,
-    what was not compared, the stacks without drift, and the stacks that the deployment does not scan.
+    The CLI reads the latest stored reports, and does not start a scan. To narrow the list, name stacks,
+    patterns, CDK construct paths such as Shop/Orders, finding ids or account ids. --verbose adds the values
+    of each edit, what was not compared, the stacks without drift, and the stacks that are not scanned.
     """
     from driftwarden.cli.commands.status.run import run_status
 

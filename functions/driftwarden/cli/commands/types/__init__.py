@@ -16,8 +16,9 @@ from driftwarden.cli.help import DocumentedCommand
 def types(*, names: tuple[str, ...]) -> int:
     """Show whether a resource type is supported.
 
-    It also lists the API operations and IAM actions that read and revert the type, and the properties that
-    are not read. It needs no credentials. Without a name, it lists the types that have special handling.
+    The output also lists the API operations and IAM actions that are used to read and revert the type, and
+    the properties that are not read. No AWS credentials are needed. Without TYPE, the CLI lists the types
+    that have special handling.
     """
     from driftwarden.cli.commands.types.support import print_type_support
 

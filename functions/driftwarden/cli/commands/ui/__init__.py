@@ -28,27 +28,30 @@ class UiOptions(ScannerDataOptions):
         "ui PLAN_ID": "Open one plan, to approve or reject it",
         "ui --port 8765 --no-browser": "Serve the pages for an SSH tunnel",
     },
-    exit_statuses={0: "You stopped it with Ctrl-C.", 1: "An error, or no deployment."},
+    exit_statuses={
+        0: "You stopped it with Ctrl-C.",
+        1: "An error occurred, or no Driftwarden deployment was found.",
+    },
 )
 @click.argument("target", required=False, metavar="[ID]")
 @click.option(
     "--port",
     type=click.IntRange(1, 65535),
     metavar="PORT",
-    help="The port on 127.0.0.1 and ::1. The link then has a random name below localhost, which Safari may "
-    "not resolve. Default: a free port on 127.0.0.1.",
+    help="Listen on this port, on 127.0.0.1 and ::1. The link then uses a random subdomain of localhost, "
+    "which Safari may not resolve. Default: a free port on 127.0.0.1.",
 )
-@click.option("--no-browser", is_flag=True, help="Only print the link.")
+@click.option("--no-browser", is_flag=True, help="Print the link without opening a browser.")
 @scanner_data_options
 @pass_options(UiOptions)
 def ui(options: UiOptions) -> int:
     """Review and respond to drift in your browser.
 
-    It serves the pages on 127.0.0.1 until you press Ctrl-C, and calls AWS with your own credentials. The link
-    that it prints works once.
+    The CLI serves the pages on 127.0.0.1 until you press Ctrl-C, and calls AWS with your own credentials. The
+    link that it prints can be opened only once.
 
-    An SSH tunnel needs the same port at both ends, and must listen on both 127.0.0.1 and ::1. The command is
-    in docs/guides/review-findings.md.
+    To reach the pages through an SSH tunnel, use the same port at both ends, and make the tunnel listen on
+    both 127.0.0.1 and ::1. For the ssh command, see docs/guides/review-findings.md.
     """
     from driftwarden.cli.commands.ui.run import run_ui
 
