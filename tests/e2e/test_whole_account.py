@@ -130,7 +130,7 @@ def test_each_user_follows_their_guide_and_the_deployment_is_destroyed() -> None
         queue = resource["PhysicalResourceId"]
         plan_id = respond_to_alert(gate, STACK, queue)
         doctor = run("doctor")
-        assert (doctor.status, "No subscriber" in doctor.out) == (0, False), doctor.output
+        assert (doctor.status, "has no subscriber" in doctor.out) == (0, False), doctor.output
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
         check_digest(gate)

@@ -77,7 +77,10 @@ def format_config_advice(name: str, values: Iterable[str]) -> str:
     listed = list(values)
     if is_deployed():
         return advise_additions({name: listed})
-    return f"if the caller is a role of the deployment, that setting is `{name} = {json.dumps(listed)}`"
+    return (
+        f"if the caller is a role of the Driftwarden deployment, use the setting `{name} = "
+        f"{json.dumps(listed)}`"
+    )
 
 
 def format_key_advice(key_arn: str) -> str:
@@ -116,7 +119,10 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
         # A scanner's role is generated from the same actions, apart from those that read data.
         names = list(filter(is_data_action, actions))
     if not names:
-        return f"{_UNNAMED}. Check the resource's own policy, and whether you narrowed the deployment's role"
+        return (
+            f"{_UNNAMED}. Check the resource's own policy, and whether you restricted the role that "
+            "Driftwarden scans with"
+        )
 
     resource = find_denied_resource(message)
     if names == ["kms:Decrypt"]:
@@ -128,7 +134,7 @@ def advise_on_denied_read(actions: Iterable[str], message: str) -> str:
     elif all(re.fullmatch(READ_ACTION_PATTERN, name) for name in names):
         advice = format_config_advice("extra_read_actions", names)
     elif is_deployed():
-        advice = "a deployment's scans get only read actions, so check this resource with the CLI"
+        advice = "scheduled scans can be granted only read actions, so check this resource with the CLI"
     else:
         advice = ""
     return join_advice(f"Grant {', '.join(names)}", advice)

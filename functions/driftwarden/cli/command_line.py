@@ -22,10 +22,10 @@ _SYNONYMS: Final = (
         "To compare stacks with their live resources",
         "drift",
     ),
-    (("findings", "report", "reports", "ls"), "To list a deployment's open findings", "status"),
+    (("findings", "report", "reports", "ls"), "To list the open findings of scheduled scans", "status"),
     (("describe", "inspect", "why"), "To see a finding's details", "explain"),
     (("log", "logs", "events"), "To see what happened to findings", "history"),
-    (("suppress", "silence", "mute", "snooze"), "To hide a finding", "ignore"),
+    (("suppress", "silence", "mute", "snooze"), "To suppress a finding", "ignore"),
 )
 """What other tools call a command, its purpose, and its name here."""
 _REVERT_SYNONYMS: Final = ("fix", "undo", "remediate", "restore", "rollback")
@@ -65,7 +65,10 @@ def advise_on_command(arguments: Sequence[str]) -> str:
     if name in ("show", "list"):
         return f"For revert plans, run `{_format_command('revert', *arguments)}`. For findings, use `status`."
     if name in _MAKE_TARGETS:
-        return f"To {name} Driftwarden itself, run `make {name}` in its clone. See docs/guides/install.md."
+        return (
+            f"To {name} Driftwarden itself, run `make {name}` in your clone of its repository. See "
+            "docs/guides/install.md."
+        )
     if name in ("help", "version"):
         return f"Run `{_format_command(*rest, f'--{name}')}`."
     if name in _REVERT_SYNONYMS:

@@ -38,7 +38,8 @@ def advise_on_denial(command: str, error: Exception, *, reverts: bool = False) -
     )
     if command in _SCANNING_COMMANDS and is_stack_denied:
         return (
-            "This needs read access to the stack, which Driftwarden's IAM policies for people do not grant."
+            "This command needs read access to the stack, which Driftwarden's IAM policies for people do "
+            "not grant."
         )
     for policy, commands in _POLICIES.items():
         if command in commands:

@@ -84,8 +84,8 @@ def complete_id(text: str, ids: Collection[str]) -> str:
         if similar := find_similar(text, ids):
             message += f" Did you mean: {similar[0]}?"
         raise UsageError(
-            f"{message} The id is mistyped, the finding has ended, or its resource "
-            "could not be read. Scan the stack to see its current findings."
+            f"{message} The id is mistyped, the finding has closed, or its resource could not be read. Scan "
+            "the stack to see its current findings."
         )
     return matches[0]
 
@@ -117,7 +117,9 @@ def find_stack(
     """
     stack_hash, *others = {text.partition("-")[0] for text in ids}
     if others:
-        raise UsageError("These findings belong to different stacks. Name those of one stack at a time.")
+        raise UsageError(
+            "These findings belong to different stacks. Name the findings of one stack at a time."
+        )
     related = {stack for stack in stacks if _hash_stack(stack)[:_ROOT_DIGITS] == stack_hash[:_ROOT_DIGITS]}
     if stack_hash not in map(_hash_stack, related):
         related = {nested for stack in related for nested in list_nested(stack)}

@@ -92,11 +92,11 @@ class FindingStatus:
 
 
 def format_earlier_writers(names: Sequence[str]) -> str:
-    """Return a text such as `earlier writers: role Admin, bob`, or "" without names."""
+    """Return a text such as `earlier writes by role Admin, bob`, or "" without names."""
     if not names:
         return ""
-    noun = "writer" if len(names) == 1 else "writers"
-    return f"earlier {noun}: {', '.join(names)}"
+    noun = "write" if len(names) == 1 else "writes"
+    return f"earlier {noun} by {', '.join(names)}"
 
 
 def append_earlier_writers(text: str, names: Sequence[str]) -> str:

@@ -103,7 +103,7 @@ _EKSCTL_CHANGES: Final = (
     RoutineChange("a tag", _CLUSTER, 'Tags."alpha.eksctl.io/*"', _is_added),
     RoutineChange("a tag", "AWS::EC2::Subnet", 'Tags."kubernetes.io/cluster/*"', _is_added),
 )
-_BY_HAND: Final = "Restore the value by hand"
+_BY_HAND: Final = "Restore the value manually"
 _RESET: Final = "To undo a change, reset the landing zone or re-register the account's organizational unit"
 _QUICK_SETUP: Final = "StackSet-AWS-QuickSetup- StackSet-SSMQuickSetup AWS-QuickSetup-"
 
@@ -122,7 +122,7 @@ TOOLS: Final = (
     ManagingTool("AWS Amplify", "amplify-", f"{_BY_HAND}, but keep the trust policies that Amplify wrote"),
     ManagingTool("the ECS console", "ECS-Console-V2- Infra-ECS-Cluster-", f"{_BY_HAND} there", _ECS_CHANGES),
     ManagingTool("Elastic Beanstalk", "awseb-", "Reconfigure or rebuild the environment", _BEANSTALK_CHANGES),
-    ManagingTool("eksctl", "eksctl-", "Restore the value with eksctl or by hand", _EKSCTL_CHANGES),
+    ManagingTool("eksctl", "eksctl-", "Restore the value manually or with eksctl", _EKSCTL_CHANGES),
 )
 """The first match applies, so a tool that deploys stack sets comes before StackSets."""
 

@@ -82,7 +82,7 @@ class ResourceSelector:
                 parents = [format_path(changed) for changed in differing if path[: len(changed)] == changed]
                 message = f"nothing differs at {logical_id}:{format_path(path)}"
                 if parents:
-                    message += f"; the change is reported at {parents[0]}: select that path"
+                    message += f". The change is reported at {parents[0]}, so select that path"
                 yield message
 
 

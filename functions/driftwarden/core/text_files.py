@@ -71,7 +71,8 @@ def replace_text(path: Path, before: str | None, after: str) -> None:
         lock.touch(exist_ok=False)
     except FileExistsError:
         raise ConfigurationError(
-            f"Another command is changing {path}. Run this one again. If none is running, delete {lock}."
+            f"Another command is changing {path}. Run your command again. If no other command is running, "
+            f"delete {lock}."
         ) from None
     except OSError as error:
         raise ConfigurationError(f"{path}: {error.strerror}.") from error

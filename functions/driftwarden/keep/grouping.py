@@ -89,7 +89,9 @@ def _keep_together(patcher: Patcher, progress: Progress, items: Sequence[KeepCan
     try:
         patch = patcher.extend(progress.patch, undecided, progress.refused)
     except TemplateError:
-        raise Refusal("No edit was found that declares this value and leaves the template valid") from None
+        raise Refusal(
+            "No change to the file was found that declares this value and leaves the template valid"
+        ) from None
     except Refusal as refusal:
         # A shared parameter, mapping entry or anchor can change if all of its values were edited alike.
         if affected := _list_affected(progress.list_undecided_except(undecided), refusal.side_effects):

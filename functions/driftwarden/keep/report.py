@@ -83,7 +83,7 @@ def advise_program(scan: StackScanDetails, only: ResourceSelector) -> KeepReport
 
     if len(refused) == len(items):
         return KeepReport(results=results)
-    notes = ["Change the program, and check the result with `driftwarden predeploy cdk.out`."]
+    notes = ["Change the CDK app, and check the result with `driftwarden predeploy cdk.out`."]
     return KeepReport(results=results, notes=notes)
 
 
@@ -132,12 +132,14 @@ def patch_template(
     patched_text = None
     if patch.draft.text != text:
         patched_text = patch.draft.text
-        notes.append("Other stacks that are deployed from this file change too.")
+        notes.append("Other stacks that are deployed from this file will change too.")
 
     updated = {item.finding.logical_id for item in kept}
     left_out = [item.finding for item in items if item not in kept and item not in declared]
     if at_risk := [format_location(finding) for finding in left_out if finding.logical_id in updated]:
-        notes.append(f"The deploy may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}.")
+        notes.append(
+            f"The next stack update may overwrite edits that are not kept: {join_names(at_risk, _MAX_NAMES)}."
+        )
 
     redactor = scan.scanner.resolver.redactor
     return KeepReport(

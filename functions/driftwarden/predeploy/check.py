@@ -59,7 +59,10 @@ from driftwarden.state.source import StackSource
 from driftwarden.state.template.unknowns import UnknownReasons
 from driftwarden.wording.display import format_resource
 
-_UNFINISHED: Final = "A failed operation is unfinished, so a deploy can also update unchanged resources."
+_UNFINISHED: Final = (
+    "An earlier stack operation failed and is unfinished, so the next stack update can also update "
+    "resources whose template did not change."
+)
 
 
 @dataclass(frozen=True, slots=True)

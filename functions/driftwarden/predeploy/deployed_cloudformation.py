@@ -53,7 +53,7 @@ class CloudFormationStack(DeployedStack):
             resolution = self.access.secrets.resolve_token(match[0], self.state, record.resolved_at)
             if isinstance(resolution, ResolvedReference):
                 return match[0]
-            reason = "its parameter is unreadable, or changed after the last deploy"
+            reason = "its parameter is unreadable, or changed after the last stack update"
             return mark_undetermined(self.access.reasons, "an ssm reference", reason)
 
         return SSM_REFERENCE.sub(check, text)

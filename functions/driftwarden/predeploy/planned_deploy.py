@@ -113,7 +113,7 @@ class StackUpdate:
         if change.record.resource_type == NESTED_STACK_TYPE and name.startswith("Outputs."):
             return self._get_nested_output(logical_id, name.removeprefix("Outputs."))
         if change.may_replace:
-            return mark_undetermined(self._reasons, logical_id, "the deploy may replace that resource")
+            return mark_undetermined(self._reasons, logical_id, "the stack update may replace that resource")
         if name == REF_ATTRIBUTE or not _may_change_attribute(change, change.record, name):
             return self.deployed.get_attribute(logical_id, name)
         return self._predict_attribute(change, change.record, name)
@@ -125,7 +125,7 @@ class StackUpdate:
         if change.paths and name.startswith("Latest"):  # Such as `LatestVersionNumber`.
             return NEW_VALUE
         subject = f"{record.logical_id}.{name}"
-        return mark_undetermined(self._reasons, subject, "the deploy updates that resource")
+        return mark_undetermined(self._reasons, subject, "the stack update changes that resource")
 
     def _get_nested_output(self, logical_id: str, name: str) -> Any:
         ref = replace(self._state.ref, name=f"{self._state.ref.name}~{logical_id}")
@@ -253,7 +253,7 @@ class PlannedDeploy:
 def _get_removal(change: ResourceChange) -> Action | None:
     """Return REMOVE or RETAIN if the change of a nested stack's resource takes it out of its parent."""
     if reason := change.undetermined.get(WHOLE_RESOURCE):
-        raise StateUnreadable(f"The deploy may remove the stack: {reason}.")
+        raise StateUnreadable(f"Deploying may remove the stack: {reason}.")
     if change.action in (Action.REMOVE, Action.REPLACE):
         return Action.REMOVE
     if change.record is None:

@@ -191,7 +191,7 @@ class ResourceChanges:
         if self.has_new_stack_tags:
             return "the stack's tags"
         if self._new.change_set and logical_id in self._new.change_set.listed:
-            return "it, according to the change set"
+            return "the resource, according to the change set"
         if metadata.is_changed:
             return "its metadata"
         return ""

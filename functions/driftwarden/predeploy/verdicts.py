@@ -45,13 +45,15 @@ _IF_DELETED_BY_HAND: Final = {
     Action.RETAIN: ExplainedVerdict(
         DeployVerdict.ADOPTED, "the new template no longer declares the resource"
     ),
-    Action.REPLACE: ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the deploy creates the resource again"),
+    Action.REPLACE: ExplainedVerdict(
+        DeployVerdict.OVERWRITTEN, "the stack update creates the resource again"
+    ),
     Action.UPDATE: ExplainedVerdict(
-        DeployVerdict.DEPLOY_MAY_FAIL, "the deploy updates a resource that no longer exists"
+        DeployVerdict.DEPLOY_MAY_FAIL, "the stack update changes a resource that no longer exists"
     ),
 }
 _IF_REMOVED_FROM_TEMPLATE: Final = {
-    Action.REMOVE: ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the deploy deletes the resource"),
+    Action.REMOVE: ExplainedVerdict(DeployVerdict.OVERWRITTEN, "the stack update deletes the resource"),
     Action.RETAIN: ExplainedVerdict(DeployVerdict.STAYS, "the resource leaves the stack, but is retained"),
 }
 
@@ -81,7 +83,7 @@ class VerdictRules:
             path, reason = next(iter(change.undetermined.items()))
             subject = _format_names([path]) or "the resource"
             return ExplainedVerdict(DeployVerdict.UNDETERMINED, f"{subject} may change: {reason}")
-        return ExplainedVerdict(DeployVerdict.STAYS, "the deploy leaves the resource alone")
+        return ExplainedVerdict(DeployVerdict.STAYS, "the stack update does not change the resource")
 
     def _decide_edit(
         self, result: ResourceScanResult, difference: Difference, change: ResourceChange, new: ResourceState
@@ -95,7 +97,7 @@ class VerdictRules:
         if old.resource_type == new.resource_type and self.adoption.is_declared(result, difference, new):
             return ExplainedVerdict(DeployVerdict.ADOPTED, "the new template declares the live value")
         if change.action is Action.REPLACE:
-            reason = "the deploy replaces the resource"
+            reason = "the stack update replaces the resource"
             if changed := _format_names(change.paths):
                 reason += f" ({changed})"
             return ExplainedVerdict(DeployVerdict.OVERWRITTEN, reason)
@@ -117,9 +119,12 @@ class VerdictRules:
     ) -> ExplainedVerdict | None:
         if change.action is Action.UPDATE:
             changed = _format_names(change.paths) or change.cause
-            reason = f"the deploy changes {changed}, and an update can resend the whole resource"
+            reason = (
+                f"the stack update changes {changed}, and updating a resource can rewrite all of its "
+                "properties"
+            )
         elif writer := self._find_other_writer(record, path):
-            reason = f"the deploy changes {writer}, which also writes this property"
+            reason = f"the stack update changes {writer}, which also writes this property"
         else:
             return None
         return ExplainedVerdict(DeployVerdict.MAY_BE_OVERWRITTEN, reason)

@@ -68,8 +68,8 @@ class ControlStore:
         """The bucket. Raises ConfigurationError if none is configured, or StateError if it is missing."""
         if self._get_bucket is None:
             raise ConfigurationError(
-                "Accepted values of a CloudFormation stack need a bucket. Name your deployment with "
-                "--deployment, or a bucket of your own with --control-bucket."
+                "Accepted values of a CloudFormation stack need a bucket. Name your Driftwarden deployment "
+                "with --deployment, or a bucket of your own with --control-bucket."
             )
         return self._get_bucket()
 

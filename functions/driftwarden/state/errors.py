@@ -62,7 +62,7 @@ class StateBucketCall:
         """Return an error that also says whether the failed call may have changed the bucket."""
         if self.operation in _WRITES:
             return StateWriteUnconfirmed(
-                f"{problem} It is not known whether the write took effect; check before retrying."
+                f"{problem} It is not known whether the write took effect. Check that before you retry."
             )
         return StateError(f"{problem} Nothing was changed.")
 

@@ -276,8 +276,8 @@ class StackLock:
 
     def _build_lost_error(self) -> LockHeld:
         return LockHeld(
-            f"The lock of stack {format_stack_name(self._ref)} is not held any more: "
-            "it expired or was taken by another process. Nothing more is written; run the command again."
+            f"The lock of stack {format_stack_name(self._ref)} is not held any more: it expired or was "
+            "taken by another process. No further changes were made. Run the command again."
         )
 
 
@@ -289,8 +289,8 @@ def describe_held_lock(ref: StackRef, uri: str, existing: StoredLock | None) -> 
     remove_command = f"aws s3 rm {shlex.quote(uri)}"
     if existing.body is None:
         return (
-            f"{stack} has a lock that is not readable, so its owner is unknown. "
-            f"When no deploy, accept or revert is running, remove it: {remove_command}"
+            f"{stack} has a lock that is not readable, so its owner is unknown. When no stack update, "
+            f"accept or revert is running, remove the lock: {remove_command}"
         )
     body = existing.body
     return (

@@ -78,7 +78,7 @@ def test_wildcards_in_a_value_or_a_key_match_only_themselves(account: Account) -
 def test_second_acceptance_names_the_rule_of_the_first(edited: Account) -> None:
     assert accept_timeout(edited).err == ""
     edited.set_timeout(100)
-    assert "ignore rule 1 (line 1: tuned) hides another value" in accept_timeout(edited).err
+    assert "ignore rule 1 (line 1: tuned) suppresses another value" in accept_timeout(edited).err
 
 
 def test_file_is_never_loaded_implicitly(edited: Account) -> None:
@@ -135,7 +135,7 @@ expires = {last_day}
 
 
 @pytest.mark.parametrize(
-    ("text", "message"), [("[[ignore", "ignore.toml"), ("ignore = []\n", "Add the rule by hand")]
+    ("text", "message"), [("[[ignore", "ignore.toml"), ("ignore = []\n", "Add the rule manually")]
 )
 def test_file_that_cannot_take_a_rule_is_kept(edited: Account, text: str, message: str) -> None:
     FILE.write_text(text)
@@ -206,7 +206,7 @@ def test_stack_is_not_accepted_during_a_deploy(account: Account) -> None:
     account.deploy_queue().description["StackStatus"] = "UPDATE_IN_PROGRESS"
     account.sqs.tag_queue(QueueUrl=account.url, Tags={"team": "a"})
     result = account.run("accept", "Shop", *CONFIRMED)
-    assert (result.status, "unfinished or failed deploy" in result.out, FILE.exists()) == (2, True, False)
+    assert (result.status, "or failed stack update" in result.out, FILE.exists()) == (2, True, False)
 
 
 def test_rule_for_a_role_covers_all_routes_of_a_table(account: Account) -> None:
@@ -258,5 +258,5 @@ class TestSecrets:
         self, account: Account, ids: dict[str, str]
     ) -> None:
         result = account.run("ignore", ids["DB_PASSWORD"], *CONFIRMED)
-        assert "also hides later changes" in result.out
+        assert "also suppress later changes" in result.out
         assert SECRET not in result.output + FILE.read_text()

@@ -29,7 +29,7 @@ def find_id(account: Account) -> str:
     ("command", "answer"),
     [
         ("scan Shop", "use `driftwarden drift`"),
-        ("accept Shop Jobs:VisibilityTimeout --reason tuned", "name only its finding's id"),
+        ("accept Shop Jobs:VisibilityTimeout --reason tuned", "give the id of its finding"),
         ("accept Shop --reason tuned --expires soon", "a date such as 2030-01-31"),
         ("drift 9d88ac5f", "copy the complete id"),
         ("explain 9d88ac5f", "copy the complete id"),

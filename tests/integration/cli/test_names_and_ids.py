@@ -134,7 +134,7 @@ def test_stack_that_is_not_watched_is_not_taken_for_a_typo(
 def test_new_file_is_not_offered_for_a_deploy_that_deletes_scanners(run: Run, account: Account) -> None:
     account.cfn.deploy("Webshop", {"Lookup": CUSTOM})
     text = run("init {}", "Webshop").out
-    assert ("would end the scans of Shop." in text, "make deploy" in text) == (True, False)
+    assert ("would stop the scans of Shop." in text, "make deploy" in text) == (True, False)
     assert "make deploy" in run("init Shop {} -o both.toml", "Webshop").out
 
 
@@ -148,7 +148,7 @@ def test_new_file_warns_of_a_deployed_fleet_with_its_name(run: Run, account: Acc
 def test_new_file_does_not_cover_a_stack_of_its_name_in_another_account(run: Run, account: Account) -> None:
     output = account.cfn.stacks["Driftwarden"].description["Outputs"][-1]
     output["OutputValue"] = output["OutputValue"].replace(STACK.account, "999999999999")
-    assert "would end the scans of Shop." in run("init {}", "Shop").out
+    assert "would stop the scans of Shop." in run("init {}", "Shop").out
 
 
 def test_resource_is_found_by_its_physical_name_or_arn(run: Run, account: Account) -> None:
@@ -182,7 +182,7 @@ def test_physical_name_needs_no_deployment(account: Account) -> None:
     account.deploy_queue()
     account.set_timeout(90)
     assert "VisibilityTimeout" in account.run("explain", account.url.rpartition("/")[2]).out
-    assert "Nothing watches Shop" in account.run("explain", "Shop").err
+    assert "No scheduled scan of Shop" in account.run("explain", "Shop").err
 
 
 def test_resources_that_share_a_name_are_all_explained(account: Account) -> None:

@@ -321,7 +321,7 @@ class TestExplainStoredFinding:
         error.__cause__ = build_client_error("AccessDenied", "DescribeStacks")
         monkeypatch.setattr("driftwarden.cli.commands.explain.run._scan", Mock(side_effect=error))
         result = account.run("explain", finding, "--reports-bucket", "reports")
-        assert result.err.endswith("not live values. Your credentials cannot read them.\n")
+        assert result.err.endswith("not live values. Your credentials cannot read the live values.\n")
         assert "VisibilityTimeout: 30 -> 90" in result.out
 
     def test_other_account_is_explained_from_the_report(

@@ -25,7 +25,7 @@ __all__ = ["account", "run_scanner"]
 
 Scanner = Callable[..., list[Any]]
 ALL_DONE = "Done: 1 accepted, 1 ignored.\nYou have responded to each finding.\n"
-EXIT_NOTE = "The exit status is that of the scan before your responses.\n"
+EXIT_NOTE = "The exit status reflects the scan before your responses.\n"
 DRIFT = ("drift", "Shop")
 STATUS = ("status",)
 TEMPLATE = "Resources:\n  Jobs:\n    Type: AWS::SQS::Queue\n    Properties:\n      VisibilityTimeout: 30\n"
@@ -112,7 +112,7 @@ def test_confirmed_command_that_does_not_finish_is_named(
 ) -> None:
     monkeypatch.setattr("driftwarden.remediation.apply.revert.Reverter.revert", Mock(side_effect=error))
     result = walk(STATUS, "r", "y", *answers)
-    assert f"{TIMEOUT}\n    You confirmed a command that did not finish." in result.out
+    assert f"{TIMEOUT}\n    Your response to this finding did not finish." in result.out
     assert "Done:" not in result.out
 
 
@@ -193,7 +193,7 @@ def test_without_an_author_a_revert_covers_all_open_ports_and_accept_one(account
             GroupId=group, IpProtocol="tcp", FromPort=port, ToPort=port, CidrIp="0.0.0.0/0"
         )
     result = walk(DRIFT, "a", "vendor", "n", "r", "y")
-    assert "Accept adds no critical value." in " ".join(result.out.split())
+    assert "critical or masked are left out." in " ".join(result.out.split())
     assert "Accept this value?" in result.out
     assert account.find_drift() == []
 
@@ -235,14 +235,14 @@ def test_without_a_deployment_accept_and_ignore_write_a_local_file(
         file.touch()
         command = (*DRIFT, "--ignore-file", name)
     result = walk(command, "a", "for the import", "y", "i", "set by billing", "y")
-    assert result.out.count(f"add a rule to the local file {file}") == 1
+    assert result.out.count(f"adds a rule to the local file {file}") == 1
     assert get_summary(result) == ALL_DONE + EXIT_NOTE
     assert edited.run(*DRIFT, "--ignore-file", str(file)).status == 0
 
 
 def test_reverts_do_not_repeat_the_notices(edited: Account) -> None:
     text = walk(DRIFT, "r", "y", "r", "n", "q").out
-    notices = ("No deployment was found", "this can undo accepted")
+    notices = ("No Driftwarden deployment was found", "this revert can undo accepted")
     assert [text.partition("(2/2)")[2].count(notice) for notice in notices] == [0, 0]
     assert [text.count(notice) for notice in notices] == [1, 1]
 

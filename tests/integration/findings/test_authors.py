@@ -158,7 +158,7 @@ class TestKnownTool:
         shop.release(66, "Intruder")
         shop.fleet.wait(1 / 60)
         shop.release(67)
-        assert "Earlier writer: role Intruder" in " ".join(shop.run().split())
+        assert "Earlier write by role Intruder" in " ".join(shop.run().split())
         assert "earlier write by role Intruder" in " ".join(run("status").out.split())
 
     @pytest.mark.parametrize("late", [0, 15])
@@ -170,7 +170,7 @@ class TestKnownTool:
         assert shop.scan() == ""
         shop.register(5, late=late)
         shop.release(5, late=late)
-        assert "Earlier writer: role Intruder" in " ".join((shop.scan() + shop.run()).split())
+        assert "Earlier write by role Intruder" in " ".join((shop.scan() + shop.run()).split())
 
     def test_release_after_its_own_skipped_revision_is_quiet(self, shop: Shop) -> None:
         shop.register(4)

@@ -82,7 +82,7 @@ def test_accept_refuses_a_value_whose_alert_was_not_sent(stack: WatchedStack) ->
     set_token(stack, SECOND)
     assert stack.scan(fault="Publish") == []
     result = accept(stack)
-    assert (result.status, "no alert has said so" in result.err, list_entries(stack)) == (1, True, [])
+    assert (result.status, "has not been sent yet" in result.err, list_entries(stack)) == (1, True, [])
 
 
 def test_drift_accept_refuses_a_value_that_no_scan_reported(stack: WatchedStack) -> None:

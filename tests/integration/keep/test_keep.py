@@ -298,7 +298,7 @@ def test_added_child_is_refused(account: Account, tmp_path: Path, monkeypatch: p
     account.cfn.deploy("Shop", {"News": ("AWS::SNS::Topic", topic, {"DisplayName": "News"})})
     FILE.write_text("Resources:\n" + declare("News", "SNS::Topic", "DisplayName: News"))
     sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=ARN)
-    assert "Declare it, and import it" in Shop(account).refuse()
+    assert "and import it into the stack" in Shop(account).refuse()
 
 
 def test_shared_parameter_changes_only_if_all_its_values_were_edited_alike(shop: Shop) -> None:
@@ -534,7 +534,7 @@ def test_identifier_in_an_encoded_script_reaches_no_other_stack(shop: Shop, scri
 def test_password_with_many_symbols_needs_only(shop: Shop, password: str) -> None:
     shop.deploy(function())
     shop.edit("Worker", {"Environment.Variables": {"SALT": password}})
-    assert "The variable has an opaque value" in shop.refuse()
+    assert "The variable's value looks random" in shop.refuse()
 
 
 @pytest.mark.parametrize("name", ["Roles", "Users"])
@@ -555,7 +555,7 @@ def test_possible_export_is_refused_while_exports_cannot_be_listed(shop: Shop) -
     shop.edit("Worker", {"Description": f"ledger {ARN}"})
     assert '!Sub "ledger ${Dead.Arn}"' in shop.run().out
     FILE.write_text(FILE.read_text() + queue("QueueName: !ImportValue Ledger", name="Mail"))
-    assert "another stack exports" in shop.refuse()
+    assert "another stack's export" in shop.refuse()
 
 
 @pytest.mark.parametrize(
@@ -570,7 +570,7 @@ def test_possible_export_is_refused_while_exports_cannot_be_listed(shop: Shop) -
 def test_literal_never_replaces_a_reference(shop: Shop, old: str, reason: str) -> None:
     deploy_worker(shop, old)
     shop.edit("Worker", {"Description": "other-us-east-1"})
-    assert f"A literal would replace {reason}" in shop.refuse(stack="Storefront")
+    assert f"A hard-coded value would replace {reason}" in shop.refuse(stack="Storefront")
 
 
 def test_reference_in_a_list_can_be_removed_but_not_replaced(shop: Shop) -> None:
@@ -910,7 +910,7 @@ def test_edit_that_would_move_a_sam_alias_is_refused(shop: Shop) -> None:
     worker = function("CodeUri: src/", "AutoPublishAlias: live", "MemorySize: 128", kind="Serverless")
     shop.deploy(worker, head=SAM)
     shop.edit("Worker", {"MemorySize": 256})
-    assert "Worker has AutoPublishAlias, so a deploy would move its alias" in shop.refuse()
+    assert "Worker has AutoPublishAlias, so a stack update would move its alias" in shop.refuse()
 
 
 @pytest.mark.parametrize("name", ["Wait", "AWS::Region"])

@@ -64,7 +64,7 @@ class Person:
             result = invoke_cli_without_capsys(*arguments)
         print(f"$ driftwarden {shlex.join(arguments)}\n{result.output}")
         actions = {denial.action for denial in self.gate.emulator.take_denials()}
-        if "unless the subscription is unconfirmed" in result.out:
+        if "unless the SNS subscription is unconfirmed" in result.out:
             # `scan` tries this only if the fleet has not sent the alert yet, which depends on timing.
             denied += ("sns:ListSubscriptionsByTopic",)
         assert (result.status, actions) == (status, set(denied)), result.output

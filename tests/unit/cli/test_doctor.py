@@ -268,7 +268,7 @@ def test_reports_an_unconfirmed_webhook_without_its_secret() -> None:
         for _ in ("Alerts", "Alarms"):
             sns.add_response("list_subscriptions_by_topic", {"Subscriptions": [pending]})
         failures = {check.message for check in run_checks(clients, "Driftwarden") if check.status == "fail"}
-    assert failures == {"Not confirmed: https://hook.test."}
+    assert failures == {"These subscriptions are not confirmed, so they receive nothing: https://hook.test."}
 
 
 @pytest.mark.usefixtures("aws")

@@ -108,7 +108,10 @@ class TestSubscriptions:
         checks = get_checks(send_test=True)
         assert checks["subscriptions to urgent alerts"].status == "info"
         test = checks["test message to urgent alerts"]
-        assert (test.status, test.message) == ("warn", "Not sent: no confirmed subscriber.")
+        assert (test.status, test.message) == (
+            "warn",
+            "The test was not sent, because the SNS topic has no confirmed subscriber.",
+        )
 
 
 class TestSendTest:

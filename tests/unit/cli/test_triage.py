@@ -146,7 +146,8 @@ class TestExplain:
             ),
             (
                 Author(state=AuthorState.PENDING, identities=(replace(WRITER, is_earlier=True),)),
-                "earlier writer: ann\\u001b@shop (role Admin), 2026-03-01 11:00 UTC, with SetQueueAttributes",
+                "earlier write by ann\\u001b@shop (role Admin), 2026-03-01 11:00 UTC, "
+                "with SetQueueAttributes",
             ),
             (
                 Author(state=AuthorState.UNCONFIRMED, identities=(WRITER,)),

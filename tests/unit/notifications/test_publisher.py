@@ -334,7 +334,7 @@ class TestAttribution:
         text = " ".join(format_email(_receive_alerts(destinations)[0]).split())
         assert "Possibly by ann (role Admin)" in text
         assert " or bob (role Admin) or mal (role Admin), " in text
-        assert "Earlier writer: eve (role Admin)." in text
+        assert "Earlier write by eve (role Admin)." in text
 
     def test_late_event_updates_finding_without_alert(
         self,

@@ -46,7 +46,7 @@ def test_path_inside_a_finding_suggests_the_finding() -> None:
     (message,) = ResourceSelector.parse(["Queue:Tags.hand.Key"]).describe_unmatched(report.findings)
     assert (
         message
-        == "nothing differs at Queue:Tags.hand.Key; the change is reported at Tags.hand: select that path"
+        == "nothing differs at Queue:Tags.hand.Key. The change is reported at Tags.hand, so select that path"
     )
 
 

@@ -132,7 +132,7 @@ def _search_histories(session: CommandSession, query: StackQuery, name: str) -> 
     except DeploymentNotFound:
         return []
     except (ConfigurationError, PublishError) as error:
-        session.out.warn(f"the deployment's findings were not searched. {error}")
+        session.out.warn(f"the findings of scheduled scans were not searched. {error}")
         return []
 
 

@@ -26,7 +26,10 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
     except DeploymentNotFound:
         return []
     except DriftwardenError as error:
-        session.out.warn(f"`status` shows this after the next scan. {error}")
+        session.out.warn(
+            "the stack was not scanned again, so `status` will show your change only after the next scan. "
+            f"{error}"
+        )
         return []
     watched = WatchedStacks(deployment.reports, deployment)
 
@@ -39,7 +42,10 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
             problem = str(error)
         if problem:
             command = format_stack_command(session.deployment.name, "scan", stack)
-            session.out.warn(f"`status` shows this after the next scan, or after `{command}`. {problem}")
+            session.out.warn(
+                "the stack was not scanned again, so `status` will show your change only after the next "
+                f"scan, or after `{command}`. {problem}"
+            )
         return not problem
 
     # A listed stack's scanner also scans its nested stacks, and skips a stack that is being scanned.

@@ -25,7 +25,7 @@ from driftwarden.core.text_files import decode_text, read_text, replace_text
 from driftwarden.keep.values.eligibility import has_opaque_variable
 from driftwarden.state.control import ControlStore, open_control_store
 
-LOCAL_RULE_NOTE: Final = "A rule applies in every account and region that you scan with this file."
+LOCAL_RULE_NOTE: Final = "The rule will apply in every account and region that you scan with this file."
 
 
 class RuleFileDraft:
@@ -78,7 +78,7 @@ class RuleFileDraft:
         candidates = [rule for rule in self._rules if rule.conditions or not only_pinned]
         for item in findings:
             if not any(hides_finding(rule, item) for rule in candidates):
-                verb = "accepts" if only_pinned else "hides"
+                verb = "accepts" if only_pinned else "suppresses"
                 raise UsageError(f"No rule in {self.location} {verb} the finding {item.id}.")
         removed = [rule for rule in candidates if any(hides_finding(rule, item) for item in findings)]
         self._new = remove_ignore_rules(self._old, removed)
@@ -89,7 +89,10 @@ class RuleFileDraft:
         try:
             self._parse(self._new)
         except ConfigurationError as error:
-            problem = "The file's layout does not allow another [[ignore]] table. Add the rule by hand."
+            problem = (
+                "The rule was not added, because the file's layout does not allow appending an [[ignore]] "
+                "table. Add the rule manually."
+            )
             raise ConfigurationError(problem, *error.lines) from error
         return diff_rule_files(self._old.encode(), self._new.encode())
 
@@ -116,7 +119,8 @@ def open_local_rules(session: CommandSession, file: Path) -> RuleFileDraft:
     def write(text: str) -> None:
         replace_text(file, old, text)
         session.out.print_line(
-            f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. No deployment reads it."
+            f"✓ Wrote {file}. It applies only where you pass `--ignore-file {file}`. Scheduled scans do not "
+            "read it."
         )
 
     return RuleFileDraft(str(file), SourceKind.CLOUDFORMATION, old or "", write)
@@ -134,7 +138,9 @@ def open_stored_rules(session: CommandSession, control: ControlStore) -> RuleFil
         return RuleFileDraft(uri, control.kind, decode_text(get_rule_file_body(stored), uri), write)
     except ConfigurationError as error:
         raise ConfigurationError(
-            "First fix the file, with `driftwarden rules show`.", *error.lines
+            "The stored rule file is invalid. Download it with `driftwarden rules show`, fix it, and store "
+            "it with `rules store`.",
+            *error.lines,
         ) from error
 
 
@@ -150,11 +156,15 @@ def open_stack_control(session: CommandSession, stored: StoredFinding) -> Contro
     if stack.source is SourceKind.CDKD:
         require_own_account(session, stack)
         if stored.history is None:
-            session.out.print_note(f"There is no deployment, so cdkd's state bucket is used. {advice}")
+            session.out.print_note(
+                f"There is no Driftwarden deployment, so this will be stored in cdkd's state bucket. {advice}"
+            )
         return switch_source(session.with_state_location(stored.state_location), stack.source).store.control
     name, owner = locate_control_bucket(session)
     if not name:
-        raise ConfigurationError(f"There is no deployment to store this in. {advice}", NAME_DEPLOYMENT)
+        raise ConfigurationError(
+            f"There is no Driftwarden deployment to store this in. {advice}", NAME_DEPLOYMENT
+        )
     control = open_control_store(owner, name, stack.account)
     _ = control.bucket  # Fail before the preview if the bucket is missing.
     return control

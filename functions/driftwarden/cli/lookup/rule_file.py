@@ -54,7 +54,8 @@ def load_ignore_rules(session: CommandSession) -> tuple[FileRule, ...]:
         return parse_rules(read_text(file), str(file))
     if Path(PROPOSED_RULE_FILE).is_file():
         session.out.warn(
-            f"{PROPOSED_RULE_FILE} is not used. To apply it, add `--ignore-file {PROPOSED_RULE_FILE}`."
+            f"{PROPOSED_RULE_FILE} is not used, because a local rule file applies only if you name it. To "
+            f"apply it, add `--ignore-file {PROPOSED_RULE_FILE}`."
         )
     if session.store.control.has_bucket:
         _ = session.store.control.bucket  # A missing bucket must raise here, not become the warning below.
@@ -63,7 +64,8 @@ def load_ignore_rules(session: CommandSession) -> tuple[FileRule, ...]:
     except StateBucketError as error:
         if requires_control_objects(session):
             raise StateError(
-                f"Nothing was reverted, because the ignore rules are unknown. {error}"
+                "Nothing was reverted, because the ignore rules are unknown, and a revert could undo an "
+                f"ignored value. {error}"
             ) from error
         session.out.warn(f"no ignore rule is applied: {error}")
         return ()

@@ -115,8 +115,8 @@ def remove_ignore_rules(text: str, rules: Sequence[IgnoreRule]) -> str:
         if {"ignore": []} | tomllib.loads(result) == expected:
             return result
     raise ConfigurationError(
-        f"Remove {' and '.join(map(str, rules))} yourself, because the file's layout does not allow it to be "
-        "done safely. For the stored file, use `driftwarden rules show` and `rules store`."
+        f"Remove {' and '.join(map(str, rules))} manually, because the CLI cannot safely edit a file with "
+        "this layout. For the stored file, use `driftwarden rules show` and `rules store`."
     )
 
 

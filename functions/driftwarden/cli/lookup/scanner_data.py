@@ -49,9 +49,12 @@ def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
     try:
         if found := session.deployment.find_optional():
             return found.reports
-        session.out.defer_note(f"No deployment was found. {NOT_CHECKED}")
+        session.out.defer_note(f"No Driftwarden deployment was found. {NOT_CHECKED}")
     except ConfigurationError as error:
-        session.out.warn(f"no snapshots or earlier findings found. {NOT_CHECKED}", *error.lines)
+        session.out.warn(
+            f"the snapshots and earlier findings of scheduled scans could not be located. {NOT_CHECKED}",
+            *error.lines,
+        )
     return None
 
 
@@ -135,7 +138,7 @@ def _add_authors(
                     bucket, StackId.from_ref(state.ref, session.clients.account_id)
                 ).content
         except PublishError as error:
-            session.out.warn(f"the authors that the deployment recorded are unknown. {error}")
+            session.out.warn(f"the stored record of who made each edit could not be read. {error}")
         return AuthorFinder(
             state=state, events=open_events(), history=history, redact=session.redactor.sanitize_text
         )

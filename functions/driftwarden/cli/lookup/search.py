@@ -129,7 +129,7 @@ class HistorySearch:
         if not (count and self.search.authors - {_UNKNOWN}):
             return ""
         return (
-            f"The author of {format_count(count, 'edit')} in this period is not known, so a match may be "
+            f"It is not known who made {format_count(count, 'edit')} in this period, so a match may be "
             f"missing. To list such edits, search for {AUTHOR_PREFIX}{_UNKNOWN}."
         )
 
@@ -146,7 +146,7 @@ class HistorySearch:
         Raises:
             PublishError: A match may be missing. An auditor who gets the file could not tell.
         """
-        refusal = "The CSV file was not written, because it could lack an edit."
+        refusal = "The CSV file was not written, because an edit could be missing from it."
         if log.omitted:
             raise PublishError(f"{refusal} {log.omitted[0]}")
         if matches.undecided:

@@ -296,7 +296,9 @@ def _is_reported(target: Target, *, allows_ended: bool) -> bool:
 def require_own_account(session: CommandSession, stack: StackId) -> None:
     """Raise UsageError if a stack is in another account than the caller's credentials."""
     if stack.account != session.clients.account_id:
-        raise UsageError(f"The stack is in account {stack.account}. Add --role-arn with a role there.")
+        raise UsageError(
+            f"The stack is in account {stack.account}. Add --role-arn with a role in that account."
+        )
 
 
 def _load_state(source: CommandSession, target: Target) -> StackState:
@@ -311,13 +313,15 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
         if stored.tracked and stored.tracked.end_reason:
             time = format_time(stored.tracked.timeline.since)
             raise UsageError(
-                f"The finding ended at {time}: {stored.tracked.end_reason}. Nothing was changed."
+                f"The finding closed at {time}: {stored.tracked.end_reason}. Nothing was changed."
             ) from error
-        message = f"No deployed scan reports {target.id} as open."
+        message = f"No scheduled scan reports {target.id} as open."
         if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
             message += f" Did you mean: {similar[0]}?"
         if is_denied(error):  # The responder policy reads no stack.
-            raise UsageError(f"{message} Your credentials cannot scan the stack for it.") from None
+            raise UsageError(
+                f"{message} Your credentials cannot scan the stack to look for that finding."
+            ) from None
         raise UsageError(f"{message} {error}") from error
 
 
@@ -326,4 +330,6 @@ def _warn_if_incomplete(session: CommandSession, report: StackReport) -> None:
         warn_about_stack(session, report.ref, report.warnings)
     if count := sum(map(is_incomplete, report.resources)):
         resources = format_count(count, "resource")
-        warn_about_stack(session, report.ref, [f"{resources} not compared. `driftwarden drift` says why."])
+        warn_about_stack(
+            session, report.ref, [f"{resources} could not be fully compared. `driftwarden drift` says why."]
+        )

@@ -44,7 +44,7 @@ def locate_control_bucket(session: CommandSession) -> tuple[str | None, Clients]
         if deployment := session.deployment.find_optional():
             return deployment.get_output(CONTROL_OUTPUT), deployment.clients
     except ConfigurationError as error:
-        problem = "The deployment's accepted values and ignore rules could not be located."
+        problem = "The Driftwarden deployment's accepted values and ignore rules could not be located."
         if session.action is not DriftAction.REPORT:
             raise ConfigurationError(f"{problem} {error} You can also pass --control-bucket.") from error
         session.out.warn(problem, *error.lines)

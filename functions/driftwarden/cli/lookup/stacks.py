@@ -176,7 +176,7 @@ class StackSearch:
         session = self._session
         query = StackQuery.parse(text, regions=session.regions or (), source=session.options.source)
         if query.account and query.account != session.clients.account_id:
-            raise UsageError(f"{text} is in another account. Add --role-arn with a role there.")
+            raise UsageError(f"{text} is in another account. Add --role-arn with a role in that account.")
         # The account is checked now, and the ids from `_to_stack_ids` have none to match.
         return replace(query, account="")
 

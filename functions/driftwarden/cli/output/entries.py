@@ -42,7 +42,10 @@ def add_lookup(details: FindingView, author: Author, now: datetime) -> FindingVi
 
 def _add_notes(details: FindingView, author: Author | None) -> FindingView:
     if author and author.confirmed_role:
-        return replace(details, notes=[*details.notes, f"Role {author.role} is the confirmed author."])
+        return replace(
+            details,
+            notes=[*details.notes, f"CloudTrail attributes this change solely to role {author.role}."],
+        )
     if author and author.who and author.lookup_error:
         return replace(details, notes=[*details.notes, to_sentence(author.doubt)])
     return details

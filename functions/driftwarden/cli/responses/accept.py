@@ -224,7 +224,8 @@ class _LocalStore:
                 cautions.append(format_credential_caution(item))
             for other in self.draft.list_other_values(item):
                 outdated.append(
-                    f"{other} hides another value of {item.location}. Delete it if it is outdated."
+                    f"{other} suppresses another value of {item.location}. Delete that rule if it is "
+                    "outdated."
                 )
         diff = self.draft.build_diff()
         return replace(
@@ -266,9 +267,9 @@ class _BucketStore:
     def propose_acceptance(
         self, preview: AcceptanceProposal, reviewed: Sequence[_Reviewed], reason: str, expires: str
     ) -> AcceptanceProposal:
-        effect = "It stops alerting, and no revert undoes it."
+        effect = "Its finding will stop alerting, and reverts will leave the value in place."
         if len(reviewed) > 1:
-            effect = "They stop alerting, and no revert undoes them."
+            effect = "Their findings will stop alerting, and reverts will leave the values in place."
         question = f"{_format_request(len(reviewed), expires)}? {effect}"
         known = self._announce_replaced(reviewed)
         return replace(
@@ -315,9 +316,9 @@ class _BucketStore:
                 f"Only the first {len(stored):,} of these values were accepted. {error}"
             ) from error
 
-        note = "The template is unchanged, so a deploy can overwrite the value."
+        note = "The template is unchanged, so a stack update can overwrite the value."
         if all(item.stack.ref.is_placeholder for item in stored):
-            note = "A new critical value of this resource still alerts."
+            note = "You will still be alerted if this resource gets a new critical value."
         session.out.print_line(f"✓ Accepted. {note}")
         finding_id = stored[0].id if len(stored) == 1 else "ID"
         command = format_cli_command(session.deployment.name, "accept", finding_id, "--withdraw")
@@ -334,9 +335,9 @@ class _BucketStore:
             acceptances.append(StoredAcceptance(stack, documents[stack].stack_arn, logical_id, entry))
             if target.stored.tracked:
                 findings.append(replace(SelectedFinding.from_history(target.stored), is_named=True))
-        question = "Stop accepting this value? The finding alerts again, and can be reverted."
+        question = "Stop accepting this value? The finding will alert again, and can be reverted."
         if len(targets) > 1:
-            question = "Stop accepting these values? The findings alert again, and can be reverted."
+            question = "Stop accepting these values? The findings will alert again, and can be reverted."
         return WithdrawalProposal(
             question=question,
             findings=findings,
@@ -375,4 +376,4 @@ class _BucketStore:
                     if (format_path(entry.path), entry.accepted_at) == accepted:
                         return logical_id, entry
         status = format_cli_command(self.session.deployment.name, "status", stack.name, "--all")
-        raise UsageError(f"The finding {target.id} is not accepted. `{status}` lists the accepted ones.")
+        raise UsageError(f"The finding {target.id} is not accepted. `{status}` lists the accepted findings.")

@@ -190,8 +190,8 @@ def _add_rules(
         change.cautions += _iter_cautions(session, rule, item, finding)
         for other in draft.list_longer_rules(rule, item):
             change.warnings.append(
-                f"{other} still hides {item.location} after {rule.expires}. Remove it with --withdraw, "
-                "and then repeat this command."
+                f"{other} will still suppress {item.location} after {rule.expires}. Remove that rule with "
+                "--withdraw, and then repeat this command."
             )
     return change
 
@@ -206,8 +206,9 @@ def _describe_other_files(groups: Iterable[Sequence[SelectedFinding]], ids: Sequ
     for others in groups:
         if not any(item.id in ids for item in others):
             yield (
-                f"{len(others):,} more stay open, because their stacks use another rule file. Repeat the "
-                f"command for {others[0].id}."
+                f"{format_count(len(others), 'more matching finding')} will stay open, in stacks that use "
+                "another rule file. To add the rule to that file too, repeat this command for "
+                f"{others[0].id}."
             )
 
 
@@ -228,7 +229,10 @@ def _iter_cautions(
     session: CommandSession, rule: IgnoreRule, item: SelectedFinding, finding: Finding
 ) -> Iterator[str]:
     if finding.is_masked:
-        yield (f"{item.location} is masked, so the rule also hides later changes of the masked part.")
+        yield (
+            f"The value of {item.location} is masked, so the rule cannot tell it from a later value. The "
+            "rule will also suppress later changes of the masked part."
+        )
     if session.ignore_file and rule.conditions and could_be_credential(finding):
         yield format_credential_caution(item)
 
@@ -248,7 +252,8 @@ def _update_status(
         result = confirm_hidden(session, findings)
     if others := {item.stack for change in changes for item in change.matches} - stacks:
         session.out.print_note(
-            f"For {format_count(len(others), 'other stack')}, `status` changes with the next scan."
+            f"This also affects {format_count(len(others), 'other stack')}, where `status` will show the "
+            "change after the next scan."
         )
     return result
 
@@ -266,7 +271,8 @@ def _format_rule(
     if not (request.by or limit.is_at_least(finding.severity.level)):
         explain = format_cli_command(session.deployment.name, "explain", finding.id)
         raise UsageError(
-            f"The finding is now {finding.severity.level}, not {limit}. See why with `{explain}`."
+            f"The finding is now {finding.severity.level}, not {limit}, so the rule would not suppress it "
+            f"and was not added. See why with `{explain}`."
         )
     if request.all_stacks:
         return format_ignore_rule(None, finding, reason)
@@ -305,10 +311,10 @@ def _explain_uncovered(target: SelectedFinding, role: str, limit: SeverityLevel)
     tracked = target.stored.tracked
     is_covered = is_written_by(target, role) and limit.is_at_least(_require_finding(target).severity.level)
     if tracked is None:
-        return f"the rule hides {target.location} only if CloudTrail shows that {role} set it."
+        return f"the rule will suppress {target.location} only if CloudTrail shows that {role} set it."
     if tracked.is_open and not is_covered:
         entry = Entry([target.details])
-        problem = f"the rule does not hide the finding's present {tracked.level} value."
+        problem = f"the rule will not suppress the finding's current {tracked.level} value."
         return " ".join(filter(None, (problem, entry.author, entry.notes)))
     return ""
 
@@ -334,9 +340,13 @@ def _find_role_level(target: SelectedFinding, role: str) -> SeverityLevel | None
 def _require_finding(target: SelectedFinding) -> Finding:
     if not target.path:
         raise UsageError(
-            "A rule ignores a property. This finding is about a deleted resource, or a failed or incomplete "
-            "scan. `driftwarden explain ID` shows what to do."
+            "This finding cannot be ignored. An ignore rule applies to a property, but the finding is about "
+            "a deleted resource, or about a failed or incomplete scan. `driftwarden explain ID` shows what "
+            "to do."
         )
     if target.finding is None:
-        raise UsageError("The finding's report is no longer stored. Run `driftwarden scan STACK` first.")
+        raise UsageError(
+            "The scan report with this finding's values is no longer stored. Run `driftwarden scan STACK` "
+            "first."
+        )
     return target.finding

@@ -85,6 +85,7 @@ def _load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: 
     stored = load_history(bucket, stack)
     if stored.error:
         session.out.warn(
-            f"{stack.description} is not listed, because its record of earlier findings {stored.error}."
+            f"the findings of {stack.description} are missing from this preview, because its record of "
+            f"earlier findings {stored.error}."
         )
     return stored.content

@@ -94,7 +94,7 @@ def advise_on_unknown_outcome(session: CommandSession, stack: StackId) -> Iterat
         yield
     except StateWriteUnconfirmed as error:
         command = format_stack_command(session.deployment.name, "scan", stack)
-        advice = f"To check, scan the stack, and see whether the edit is open: `{command}`"
+        advice = f"To find out, scan the stack and check whether the finding is open: `{command}`"
         raise StateWriteUnconfirmed(*error.lines, advice) from error
 
 
@@ -116,7 +116,9 @@ def rescan_findings(
     still_open = []
     for item in findings:
         if states.get(item.id) is FindingState.UNKNOWN:
-            session.out.warn(f"the change is stored, but the scan could not check {item.location}.")
+            session.out.warn(
+                f"your change was stored, but the scan that followed could not check {item.location}."
+            )
             unknown.add(item.stack)
         elif item.id in states:
             still_open.append(item)
@@ -128,5 +130,7 @@ def confirm_hidden(session: CommandSession, findings: Sequence[SelectedFinding])
     result = rescan_findings(session, {item.stack for item in findings}, findings)
     for item in result.still_open:
         command = format_cli_command(session.deployment.name, "explain", item.id)
-        session.out.warn(f"{item.location} is still open. `{command}` shows its present value.")
+        session.out.warn(
+            f"{item.location} is still open after a new scan. `{command}` shows its current value."
+        )
     return result

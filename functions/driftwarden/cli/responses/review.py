@@ -29,13 +29,16 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     """Return what the finding's acceptance records. Raises NotAcceptableError."""
     finding = item.finding
     if finding is None and not item.path:
-        raise NotAcceptableError("it is about a failed or incomplete scan, not about a value")
+        raise NotAcceptableError("the finding is about a failed or incomplete scan, not about a value")
     if finding is None:
         raise _build_outdated_report_error(session, item)
     if finding.suppression:
         raise NotAcceptableError(_explain_suppression(session, item.id, finding.suppression))
     if not item.is_named and item.has_unfinished_deploy:
-        raise NotAcceptableError("an unfinished or failed deploy may have set it. To accept it, name its id")
+        raise NotAcceptableError(
+            "an unfinished or failed stack update may have set this value. To accept it anyway, name the "
+            "finding by its id"
+        )
     if session.ignore_file:
         _check_rule_can_pin(item, finding)
 
@@ -53,7 +56,7 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
 
 
 def _explain_suppression(session: CommandSession, finding_id: str, suppression: Suppression) -> str:
-    text = f"it is already hidden ({describe_suppression(suppression)})"
+    text = f"it is already suppressed ({describe_suppression(suppression)})"
     if not suppression.is_exception:
         return text
     verb = "accept" if suppression.kind is SuppressionKind.ACCEPTANCE else "ignore"
@@ -65,12 +68,13 @@ def _check_rule_can_pin(item: SelectedFinding, finding: Finding) -> None:
     """A local rule has the value in plain text, and the file goes into git."""
     if finding.is_masked:
         raise NotAcceptableError(
-            "its value is masked, so a rule could not tell it from a later one. Put a secret reference into "
-            "the template, or use `ignore`, which hides later values too"
+            "its value is masked, so a rule in a local file could not tell it from a later value. Put a "
+            "secret reference into the template, or use `ignore`, which suppresses later values too"
         )
     if not item.is_named and could_be_credential(finding):
         raise NotAcceptableError(
-            f"it has an opaque value, which could be a credential. If it is not, name its id: {item.id}"
+            "its value looks random and could be a credential, which would be written to the file. If it is "
+            f"not a credential, name its id: {item.id}"
         )
 
 
@@ -87,8 +91,8 @@ def _read_reported_value(session: CommandSession, item: SelectedFinding, finding
     # All masked values look alike, so without an alert the user cannot know that this is a new one.
     if finding.is_masked and _has_unsent_change(item.stored.history, tracked):
         raise NotAcceptableError(
-            f"the masked value changed again at {format_time(tracked.timeline.since)}, and no alert has "
-            "said so yet. Wait for that alert, and review it"
+            f"the masked value changed again at {format_time(tracked.timeline.since)}, and the alert about "
+            "that change has not been sent yet. Wait for that alert, and review the change first"
         )
     value_hash = ""
     if tracked.evidence.observation:
@@ -109,4 +113,6 @@ def _has_unsent_change(history: FindingHistory | None, tracked: TrackedFinding) 
 
 def _build_outdated_report_error(session: CommandSession, item: SelectedFinding) -> NotAcceptableError:
     command = format_cli_command(session.deployment.name, "scan", item.stack.name)
-    return NotAcceptableError(f"the last report lacks what `accept` needs. Run `{command}` first")
+    return NotAcceptableError(
+        f"the last scan report lacks the data that `accept` needs. Run `{command}` first"
+    )

@@ -119,7 +119,9 @@ def _load_history(session: CommandSession, stack: StackId) -> FindingHistory | N
     except DeploymentNotFound:
         return None
     except (ConfigurationError, PublishError) as error:
-        session.out.warn(f"a revert request needs the deployment, and is not offered. {error}")
+        session.out.warn(
+            f"you cannot request a revert here, because the Driftwarden deployment could not be read. {error}"
+        )
         return None
 
 

@@ -33,7 +33,7 @@ class Choice(_Wording, Enum):
     REQUEST = "request revert", "ask an approver to set it back", "sent for approval"
     KEEP = "keep", "put the live value into the template", "kept in a template that is not deployed yet"
     ACCEPT = "accept", "stop the alerts until the value changes again", "accepted"
-    IGNORE = "ignore", "add a rule that hides this edit, now and later", "ignored"
+    IGNORE = "ignore", "add an ignore rule that suppresses this edit, now and later", "ignored"
     SPLIT = "one by one", "ask about each of these values separately"
     DETAILS = "details", "show who made the edit, and a link to the resource"
     SKIP = "skip", "leave it open, and show the next edit"
@@ -83,9 +83,9 @@ def explain_missing_revert(item: Item, subject: Subject) -> str:
     if advice := subject.commands.find_revert_advice(subject.finding):
         return advice
     if item.request:
-        return f"It awaits approval: {item.request}"
+        return f"A revert is already awaiting approval: {item.request}"
     if not (subject.commands.gate or subject.is_local):
-        return f"To revert or keep it, use credentials of account {item.stack.account}"
+        return f"To revert or keep this edit, use credentials of account {item.stack.account}"
     return ""
 
 

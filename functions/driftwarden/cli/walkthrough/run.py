@@ -97,7 +97,9 @@ class _WalkThrough:
         if others:
             choices.insert(choices.index(Choice.DETAILS), Choice.SPLIT)
         if subject.rule_file:
-            self._out.print_note(f"Accept and ignore add a rule to the local file {subject.rule_file}.")
+            self._out.print_note(
+                f"Choosing accept or ignore adds a rule to the local file {subject.rule_file}."
+            )
         while item.id not in self._completed:
             choice = self._ask_choice(choices)
             if choice is Choice.QUIT:
@@ -191,7 +193,10 @@ class _WalkThrough:
             if number < _MAX_LISTED or item.id in self._incomplete:
                 yield StyledLine(escape_controls(f"  {item.level}  {item.stack.name}  {item.location}"))
             if item.id in self._incomplete:
-                yield StyledLine("    You confirmed a command that did not finish. Scan again.", "warn")
+                yield StyledLine(
+                    "    Your response to this finding did not finish. Scan again to see its current state.",
+                    "warn",
+                )
         if len(left) > _MAX_LISTED:
             yield StyledLine("  ...")
 
@@ -210,9 +215,12 @@ def _format_item(
 
 
 def _describe_scope(subject: Subject, others: Sequence[Sibling]) -> str:
-    text = f"One answer covers these {1 + len(others)} values. Keep and ignore cover only the first."
+    text = (
+        f"One answer covers these {1 + len(others)} values. If you choose keep or ignore, only the first "
+        "value is covered."
+    )
     if not all(can_accept_with_another(subject.commands, other.finding) for other in others):
-        text += " Accept adds no critical value."
+        text += " If you choose accept, further values that are critical or masked are left out."
     return text
 
 

@@ -275,6 +275,7 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
     )
     return DiscoveryFailure(
         location=f"stack {second.stack} in {second.region} of account {second.account}",
-        reason=f"It is recorded in {' and '.join(locations)}. Only the first is compared; delete the other.",
+        reason=f"The stack has cdkd state in both {' and '.join(locations)}. Only the first state file is "
+        "compared. Delete the other state file.",
         account=second.account,
     )

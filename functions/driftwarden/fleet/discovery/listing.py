@@ -192,7 +192,7 @@ def _select_regions(source: StateSource, clients: Clients) -> list[str]:
             item["RegionName"] for item in clients.retrying_client("ec2").describe_regions()["Regions"]
         ]
     except (BotoCoreError, ClientError) as error:
-        advice = f"Allow it, or {_advise_on_regions()}."
+        advice = f"Allow that action, or {_advise_on_regions()}."
         if is_server_error(error):
             advice = "Try again later."
         raise StateError(f"ec2:DescribeRegions failed ({format_aws_error(error)}). {advice}") from error

@@ -79,5 +79,5 @@ def _check_as_planned(record: ResourceState, planned: Properties, items: Sequenc
         return
     paths = [PropertyLocation(record.logical_id, path).template_path for path in wrong]
     if any(overlaps(item.difference.path, wrong) for item in items):
-        raise Refusal(f"No edit of the file gives {format_template_paths(paths)} exactly the live value")
+        raise Refusal(f"No change to the file gives {format_template_paths(paths)} exactly the live value")
     raise build_sharing_refusal(paths)

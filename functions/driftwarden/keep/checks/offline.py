@@ -55,7 +55,9 @@ def check_directly_declared(record: ResourceState, item: KeepCandidate) -> None:
     prop = get_property(record.resource_type, (name,))
     if prop.spec.element_key and not is_declared and prop.get_initial_value() not in (ABSENT, []):
         # For example, the reader omits a security group's default outbound rule while no rule is declared.
-        raise Refusal(f"Declaring {name} removes its default elements", "Declare all that you need by hand")
+        raise Refusal(
+            f"Declaring {name} removes its default elements", "Manually declare every element that you need"
+        )
 
     rules = get_type_rules(record.resource_type)
     suppliers = [rules.alternate_names.get(name), rules.substitutions.get(name)]
@@ -80,7 +82,10 @@ def check_no_undeployed_change(draft: TemplateDraft, deployed: ResourceState, pa
 
     comparer = DeclarationComparer(compares_text=True, has_lossy_text=True, original_texts=new)
     if comparer.certainly_differ(old, new):
-        raise Refusal(f"The file has an undeployed change of {format_path(path)}", "Choose a value by hand")
+        raise Refusal(
+            f"The file has an undeployed change of {format_path(path)}",
+            "Decide which value is right, and edit the file manually",
+        )
 
 
 def check_anchors(
@@ -125,7 +130,7 @@ def check_schema(before: ResourceState, after: ResourceState) -> None:
     new = list_template_violations(schema, after.properties)
     for violation in new:
         if new.count(violation) > old.count(violation):
-            raise Refusal(f"The patch would violate the registry schema: {violation}")
+            raise Refusal(f"The patch would violate the resource type's CloudFormation schema: {violation}")
 
 
 def check_side_effects(
@@ -140,8 +145,8 @@ def check_side_effects(
     for location in edited:
         owner = location.logical_id
         if any(name.startswith(f"{owner}Version") for name in added):
-            reason = f"{owner} has AutoPublishAlias, so a deploy would move its alias to a new version"
-            raise Refusal(reason, "If the alias should get this value too, edit the file by hand")
+            reason = f"{owner} has AutoPublishAlias, so a stack update would move its alias to a new version"
+            raise Refusal(reason, "If the alias should get this value too, edit the file manually")
 
     derived = _list_derived_paths(edited, generated)
     if unexpected := [path for path in side_effects if not is_within(path, derived)]:

@@ -45,9 +45,9 @@ def _check_already_present(identifiers: Iterable[Identifier], replaced_texts: Co
             continue  # The file had this name before the patch.
         inputs = ", ".join(list_inputs(identifier.expression))
         raise Refusal(
-            f"Other stacks of this file would get this stack's value of {inputs}. "
-            "A reference to it would be ambiguous, circular or not valid in every stack",
-            "Write the expression by hand",
+            f"Other stacks that are deployed from this file would get this stack's value of {inputs}. A "
+            "reference to that value would be ambiguous, circular or not valid in every stack",
+            "Write the expression manually",
         )
 
 
@@ -58,7 +58,7 @@ def _check_exports(draft: TemplateDraft, texts: Iterable[str]) -> None:
     try:
         draft.stack.list_exports()
     except ValueUnavailable as error:
-        raise Refusal("The value could be one that another stack exports", str(error)) from None
+        raise Refusal("The value may come from another stack's export", str(error)) from None
 
 
 def _may_contain_export(draft: TemplateDraft, text: str) -> bool:

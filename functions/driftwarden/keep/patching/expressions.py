@@ -159,7 +159,10 @@ class ExpressionEditor:
             document = self._edit_json_text(expression, new)
             written = self._to_expression(document, expression)
         elif has_references and old is not ABSENT and new != []:
-            raise Refusal("The value has another shape in AWS, so its references would be lost")
+            raise Refusal(
+                "The live value has a different structure than the template's value, so the template's "
+                "references would be lost"
+            )
         elif isinstance(expression, str) and isinstance(new, int | float):
             written = to_text(new)  # A quoted number stays quoted.
         else:
@@ -270,7 +273,7 @@ class ExpressionEditor:
         evaluate = self._draft.evaluator.evaluate
         positions = [position for position, item in enumerate(expressions) if evaluate(item) is not ABSENT]
         if len(positions) != len(values):
-            raise Refusal("It is unknown which elements of the list the file declares")
+            raise Refusal("Driftwarden cannot tell which elements of the list the file declares")
         return [
             Element(position, expressions[position], value)
             for position, value in zip(positions, values, strict=True)
@@ -314,7 +317,10 @@ def _format_parameter_value(name: str, declaration: Mapping[str, Any], value: An
         Refusal: The parameter is secret, is read from Parameter Store, or does not allow the value.
     """
     if "SSM::Parameter::Value" in declaration["Type"]:
-        raise Refusal(f"The parameter {name} reads the value from Parameter Store", "Change it there")
+        raise Refusal(
+            f"The parameter {name} reads the value from Parameter Store",
+            "Change the value in Parameter Store",
+        )
     if has_no_echo(declaration):
         raise Refusal(f"The parameter {name} has NoEcho", "Pass the live value yourself when you deploy")
     _check_credential_name(name, value)
@@ -328,7 +334,10 @@ def _format_parameter_value(name: str, declaration: Mapping[str, Any], value: An
 
     for keyword in _CONSTRAINTS:
         if keyword in declaration and not _meets_constraint(texts, keyword, declaration[keyword]):
-            raise Refusal(f"The {keyword} of the parameter {name} does not allow the value", "Widen it first")
+            raise Refusal(
+                f"The {keyword} of the parameter {name} does not allow the value",
+                "Relax that constraint first",
+            )
     return ",".join(map(str, texts))
 
 

@@ -32,9 +32,12 @@ def check_keeps_references(template: Template, old: Any, new: Any) -> None:
 
     lost = next(reference for reference in before if reference not in after)
     if before[lost] in LOOKUP_FUNCTIONS:
-        raise Refusal(f"A literal would replace {before[lost]}, in every stack of this file")
+        raise Refusal(
+            f"A hard-coded value would replace {before[lost]}, in every stack that is deployed from this file"
+        )
     raise Refusal(
-        f"A literal would replace the reference to {lost}, so later changes of it would have no effect",
+        f"A hard-coded value would replace the reference to {lost}, so later changes of {lost} would have "
+        "no effect here",
         f"Make the change in {_find_resource_to_edit(template, lost)} instead, and deploy that",
     )
 

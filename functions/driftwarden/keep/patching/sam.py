@@ -169,7 +169,7 @@ def _find_document(sam_resource: str, entries: Mapping[int, Any], before: Any, a
     """Return the index of the entry that declares the inline policy `before`, or raise Refusal."""
     name = get_value(before, ("PolicyName",))
     if name is ABSENT or get_value(after, ("PolicyName",)) not in (name, ABSENT):
-        step = "Put its statements into `Policies` by hand, deploy, and delete the added policy"
+        step = "Put its statements into `Policies` manually, deploy, and delete the added policy"
         raise Refusal("SAM chooses the names of a role's inline policies", step)
     document = normalize(before.get("PolicyDocument"))
     for index, entry in entries.items():

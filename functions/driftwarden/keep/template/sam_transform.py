@@ -39,7 +39,9 @@ def expand_sam(template: Template, inputs: StackInputs) -> Template:
         from samtranslator.parser.parser import Parser
         from samtranslator.translator.translator import Translator
     except ImportError:
-        raise ConfigurationError("A SAM template needs an extra: pip install 'driftwarden[sam]'") from None
+        raise ConfigurationError(
+            "A SAM template needs an optional dependency: pip install 'driftwarden[sam]'"
+        ) from None
     logging.getLogger("samtranslator").setLevel(logging.CRITICAL)  # Its messages quote the template.
 
     document = json.loads(json.dumps(template.document))  # The translator changes its input.

@@ -16,7 +16,7 @@ class Refusal(DriftwardenError):
     """
 
     def __init__(
-        self, reason: str, step: str = "Edit the file by hand", side_effects: Sequence[PropertyPath] = ()
+        self, reason: str, step: str = "Edit the file manually", side_effects: Sequence[PropertyPath] = ()
     ) -> None:
         super().__init__(f"{reason}. {step}.")
         self.side_effects = side_effects

@@ -95,15 +95,30 @@ def check_candidate(item: KeepCandidate) -> None:
     finding = item.finding
     difference = item.difference
     if finding.kind is Kind.DELETED:
-        raise Refusal("The resource was deleted", "Remove it and the references to it by hand, or restore it")
+        raise Refusal(
+            "The resource was deleted",
+            "Manually remove the resource and all references to it from the template, or restore the "
+            "resource",
+        )
     if finding.kind is Kind.ADDITION:
-        raise Refusal("It is a resource of its own, which already exists", "Declare it, and import it")
+        raise Refusal(
+            "What was added is a separate resource, which already exists in AWS",
+            "Declare that resource in the template, and import it into the stack",
+        )
     if finding.path[0] in (CODE_HASH, "Code"):
-        raise Refusal("It is function code", "Copy the live code (`aws lambda get-function`) into the source")
+        raise Refusal(
+            "The edit changed the function's code",
+            "Copy the live code (`aws lambda get-function`) into your source code",
+        )
     if item.is_outside_properties:
-        raise Refusal("No template property describes it", "Accept the finding, or undo the edit by hand")
+        raise Refusal(
+            "No template property describes this value", "Accept the finding, or undo the edit manually"
+        )
     if difference.owner_stack:
-        raise Refusal(f"Another stack declares it ({difference.owner_stack})", "Keep it in that stack")
+        raise Refusal(
+            f"Another stack declares this value ({difference.owner_stack})",
+            "Keep the value in that stack's template",
+        )
 
     is_secret = has_masked([finding.live, *finding.path]) or contains_unknown(difference.live)
     if is_secret and finding.live is not ABSENT:
@@ -125,7 +140,7 @@ def _check_declarable(item: KeepCandidate) -> None:
 
     ambiguous_reason = get_property(finding.resource_type, difference.path[:1]).spec.ambiguous_reason
     if ambiguous_reason and difference.live is not ABSENT:
-        raise Refusal(ambiguous_reason, "If it is attached, declare it by hand")
+        raise Refusal(ambiguous_reason, "If it is attached, declare it manually")
 
     prop = get_property(finding.resource_type, difference.property_paths[0])
     if prop.create_only:
@@ -145,8 +160,8 @@ def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str
     if has_opaque_variable(
         item.finding.resource_type, difference.path, difference.expected, difference.live, remove_identifiers
     ):
-        step = f"If it is one, use a dynamic reference. Otherwise add --only {item.finding.id}"
-        raise Refusal("The variable has an opaque value, which could be a credential", step)
+        step = f"If it is a credential, use a dynamic reference. Otherwise add --only {item.finding.id}"
+        raise Refusal("The variable's value looks random and could be a credential", step)
 
 
 def has_opaque_variable(
@@ -178,5 +193,5 @@ def build_replacement_refusal() -> Refusal:
 
 def build_dependency_refusal(other: KeepCandidate) -> Refusal:
     """Return the refusal of a finding that cannot be kept without `other`."""
-    reason = f"It may depend on {format_path(other.finding.path)}, which is not kept"
-    return Refusal(reason, "Keep or revert that finding first, or select an independent one with --only")
+    reason = f"This value may depend on {format_path(other.finding.path)}, which is not kept"
+    return Refusal(reason, "Keep or revert that finding first, or select an independent finding with --only")

@@ -128,6 +128,6 @@ class StackDescription:
         if self.is_stable:
             return ()
         return (
-            f"The stack is {self.status}, so its resources may not match its template. Those that remain "
-            "are compared. Repair it in CloudFormation before you accept or revert a finding.",
+            f"The stack is {self.status}, so its resources may not match its template. The resources that "
+            "remain are compared. Repair the stack in CloudFormation before you accept or revert a finding.",
         )

@@ -112,7 +112,7 @@ class StackResources:
         if not is_stable_status(status) and record.resource_type != NESTED_STACK_TYPE:
             advice = "repair the stack"
             if self._stack.is_deploying:
-                advice = "scan again after the deploy"
+                advice = "scan again after the stack update"
             reason = f"its status in CloudFormation is {status}; {advice}"
             record = replace(record, id_error=UnknownValue(path=(), reason=reason, fixable=True))
             if not status.endswith("_IN_PROGRESS"):

@@ -155,8 +155,8 @@ class CloudFormationSource(StackSource):
         for stack in lineage:
             if not stack.is_stable:
                 raise StateConflict(
-                    f"{subject} allows no accept or revert while {stack.name} is {stack.status}. "
-                    "Repair the stack in CloudFormation first."
+                    f"{subject} cannot have its findings accepted or reverted while {stack.name} is "
+                    f"{stack.status}. Repair the stack in CloudFormation first."
                 )
         if revision and lineage[-1].revision != revision:
             raise StateConflict(f"{subject} was deployed since it was scanned. Scan it again.")
@@ -209,7 +209,9 @@ class CloudFormationSource(StackSource):
         stack = lineage[-1]
         name = self.get_catalog(ref.region).find_name(root)
         if name != root.name:
-            raise StateUnreadable(f"{root.name} is a nested stack. Name it {name}, or watch its root stack.")
+            raise StateUnreadable(
+                f"{root.name} is a nested stack. Refer to it as {name}, or watch its root stack."
+            )
 
         records, failed_operation = self._load_records(ref, lineage)
         # The stack's own time is the start of the deploy.

@@ -307,7 +307,7 @@ class TestSeveralFindings:
         assert ignore(ids[1]) == ""
         for finding_id in ids:
             warnings = ignore(finding_id, "--expires", "2998-01-31")
-            assert (warnings.count("still hides"), "after 2998-01-31" in warnings) == (1, True)
+            assert (warnings.count("will still suppress"), "after 2998-01-31" in warnings) == (1, True)
 
     def test_ignore_scans_the_stack_once(self, watched: WatchedStack, ids: list[str]) -> None:
         result = respond(watched, "ignore", *ids, "--expires", LAST_DAY, *CONFIRMED)

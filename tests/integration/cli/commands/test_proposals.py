@@ -145,12 +145,16 @@ def test_rule_file_that_changed_after_the_preview_is_not_overwritten(shop: Shop)
 
 def test_proposal_warns_of_a_role_that_did_not_set_the_value(shop: Shop) -> None:
     (warning,) = propose_rules(shop.session, [shop.queue], RuleRequest(reason="", by="Scheduler")).warnings
-    assert "does not hide the finding's present" in warning
+    assert "will not suppress the finding's current" in warning
 
 
 @pytest.mark.parametrize(
     ("reason", "expires", "message"),
-    [(" ", "", "^Say why[^-]*$"), (REASON, "soon", "expiry: use a date"), (REASON, "2001-01-31", "the past")],
+    [
+        (" ", "", "^[^-]*Say why[^-]*$"),
+        (REASON, "soon", "expiry: use a date"),
+        (REASON, "2001-01-31", "the past"),
+    ],
 )
 def test_invalid_reason_or_expiry_is_refused(reason: str, expires: str, message: str) -> None:
     session = Mock(ignore_file=None)

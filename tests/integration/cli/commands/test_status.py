@@ -44,9 +44,9 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     assert lines[:6] == [
         "stack Shop  account 123456789012  region us-east-1",
         '  CRITICAL  Group: port 22 is open to the internet  [SecurityGroupIngress."tcp:22:0.0.0.0/0"]',
-        f"    {critical}  principal not known yet  found 1d ago",
+        f"    {critical}  author not known yet  found 1d ago",
         "  MEDIUM    Queue: VisibilityTimeout changed from 30 to 90",
-        f"    {medium}  principal not known yet  found 1d ago",
+        f"    {medium}  author not known yet  found 1d ago",
         "",
     ]
     assert f"      VisibilityTimeout: 30 -> 90\n      {medium}\n" in run_status("--verbose")

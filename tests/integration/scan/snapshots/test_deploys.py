@@ -286,7 +286,7 @@ def test_cli_finds_the_deployment_or_says_that_there_is_none(
     deploy(queue)
     monkeypatch.delenv("REPORTS_BUCKET")
     blind = drift("--strict")
-    assert (blind.status, "No deployment was found" in blind.err) == (0, True)
+    assert (blind.status, "No Driftwarden deployment was found" in blind.err) == (0, True)
     template = {
         "Resources": {"Topic": {"Type": "AWS::SNS::Topic"}},
         "Outputs": {"ReportsBucket": {"Value": "reports"}},

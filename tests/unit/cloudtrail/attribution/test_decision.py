@@ -112,7 +112,7 @@ def test_author(writes: list[str], search: dict[str, Any], summary: str) -> None
     {
         "incomplete": ([SAME], {"is_complete": False}, "too many records"),
         "unknown resource": ([SAME, "Other UNKNOWN_RESOURCE 11:40"], {}, "which resource"),
-        "earlier writer": (["Other OTHER_VALUE 11:10", SAME], {}, "; earlier writer: role Other"),
+        "earlier writer": (["Other OTHER_VALUE 11:10", SAME], {}, "; earlier write by role Other"),
     },
 )
 def test_description_says_why_nobody_is_confirmed(

@@ -98,4 +98,4 @@ def _format_findings(session: CommandSession, findings: Sequence[SelectedFinding
             yield from format_entry(entry, shows_ids=False)
         if unknown := [item.id for item in group if item.stored.tracked is None]:
             explain = format_cli_command(session.deployment.name, "explain", unknown[0])
-            yield StyledLine(f"    For the author, run `{explain}`", "dim")
+            yield StyledLine(f"    To see who made this edit, run `{explain}`", "dim")

@@ -49,20 +49,26 @@ def send_test_messages(deployment: Deployment) -> Iterator[Check]:
 def _send_test_message(deployment: Deployment, topic: str, name: str) -> Iterator[Check]:
     subscribers = sum(map(is_confirmed, iter_subscriptions(deployment.clients, topic)))
     if not subscribers:
-        yield Check("warn", name, "Not sent: no confirmed subscriber.", f"To use it, subscribe to {topic}.")
+        yield Check(
+            "warn",
+            name,
+            "The test was not sent, because the SNS topic has no confirmed subscriber.",
+            f"To receive its messages, subscribe to {topic}.",
+        )
         return
     text = (
-        f"This is a test of the topic {topic}, sent by `driftwarden doctor --send-test`. No action is needed."
+        f"This is a test of the SNS topic {topic}, sent by `driftwarden doctor --send-test`. No action is "
+        "needed."
     )
     document = build_test_document(deployment.main.name, text)
     alert = render_alert(document)
     receivers = format_count(subscribers, "subscriber")
-    result = f"Published to {receivers}. Check that it arrives."
+    result = f"Published to {receivers}. Check that the message arrives."
     try:
         if topic == deployment.main.outputs.get(URGENT_OUTPUT):
             incident = _send_test_incident(deployment, topic, alert)
             result = (
-                f"Sent a test incident and its end to {receivers}. "
+                f"Sent {receivers} a message that opens a test incident, and a message that closes it. "
                 f"Check that your paging service opened and closed {incident}."
             )
         elif topic == deployment.main.outputs.get(CHAT_OUTPUT):
@@ -76,7 +82,9 @@ def _send_test_message(deployment: Deployment, topic: str, name: str) -> Iterato
             f"Use credentials that allow sns:Publish on {topic}, and kms:GenerateDataKey and kms:Decrypt on "
             "its key. Driftwarden's IAM policies for people do not allow you to publish."
         )
-        yield Check("fail", name, f"Denied ({format_aws_error(error.__cause__ or error)}).", fix)
+        yield Check(
+            "fail", name, f"Publishing was denied ({format_aws_error(error.__cause__ or error)}).", fix
+        )
     else:
         yield Check("ok", name, result)
 

@@ -22,7 +22,7 @@ def check_digest(deployment: Deployment) -> Iterator[Check]:
     """Check that the digest has a schedule, and that its last run was recent and delivered everything."""
     function = deployment.get_output(DIGEST_OUTPUT)
     if function not in list_scheduled_arns(deployment):
-        fix = "Enable or restore it in EventBridge Scheduler."
+        fix = "Enable or restore the schedule in EventBridge Scheduler."
         yield Check("fail", "digest", "No enabled schedule starts the daily digest.", fix)
     else:
         yield _check_last_run(deployment.reports, function)
@@ -32,7 +32,7 @@ def check_pages(deployment: Deployment) -> Iterator[Check]:
     """Check that the pages have a schedule, and are recent."""
     function = deployment.get_output(PAGES_OUTPUT)
     if function not in list_scheduled_arns(deployment):
-        fix = "Enable or restore it in EventBridge Scheduler."
+        fix = "Enable or restore the schedule in EventBridge Scheduler."
         yield Check("fail", "pages", "No enabled schedule writes the status page and the history page.", fix)
         return
     overdue = datetime.now(UTC) - _MAX_PAGE_AGE
@@ -46,15 +46,23 @@ def check_pages(deployment: Deployment) -> Iterator[Check]:
 
 
 def _check_last_run(bucket: ReportBucket, function: str) -> Check:
-    fix = f"See the log of {function}. The next digest has the changes that were not sent."
+    fix = f"See the log of {function}. The next digest will include the changes that were not sent."
     overdue = datetime.now(UTC) - MAX_DIGEST_INTERVAL
     state = bucket.load(DIGEST_STATE_KEY, DigestState)
     if state is None and any(bucket.list_objects(DIGEST_STATE_KEY)):
-        message = f"s3://{bucket.name}/{DIGEST_STATE_KEY} is denied or corrupt."
+        message = (
+            f"s3://{bucket.name}/{DIGEST_STATE_KEY} could not be read: access is denied, or the object is "
+            "corrupt."
+        )
         return Check("warn", "digest", message, "Check that you have s3:GetObject on it.")
     if state is None or not state.finished_at:
         if any(entry["LastModified"] < overdue for entry in bucket.list_objects(DIGEST_QUEUE)):
-            return Check("fail", "digest", "No run has finished, and changes have waited for a day.", fix)
+            return Check(
+                "fail",
+                "digest",
+                "No run has finished, although changes have been queued for the digest for a day.",
+                fix,
+            )
         return Check("ok", "digest", "Scheduled. No run has finished yet.")
     if state.finished_at < overdue:
         return Check(

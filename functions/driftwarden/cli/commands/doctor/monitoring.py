@@ -84,7 +84,7 @@ def _check_schedules(deployment: Deployment) -> Iterator[Check]:
     ]
     if stopped := [target.name for target in targets if target.arn not in scheduled]:
         message = f"No enabled schedule starts the scans of {join_names(stopped, _MAX_LISTED_NAMES)}."
-        yield Check("fail", "schedules", message, "Enable or restore them in EventBridge Scheduler.")
+        yield Check("fail", "schedules", message, "Enable or restore the schedules in EventBridge Scheduler.")
     else:
         yield Check("ok", "schedules", f"{len(targets)} enabled.")
 
@@ -126,10 +126,21 @@ def _check_alarms(deployment: Deployment, names: Sequence[str]) -> Iterator[Chec
     if missing:
         # An ordinary deployment does not create a deleted resource again.
         fix = "Restore them with `make deploy ARGS=--revert-drift`."
-        yield Check("fail", "alarms", f"Deleted: {join_names(missing, _MAX_LISTED_NAMES)}.", fix)
+        yield Check(
+            "fail",
+            "alarms",
+            f"These CloudWatch alarms were deleted: {join_names(missing, _MAX_LISTED_NAMES)}.",
+            fix,
+        )
     if muted:
         fix = f"Enable their actions, and make them notify {topic}."
-        yield Check("fail", "alarms", f"These notify nobody: {join_names(muted, _MAX_LISTED_NAMES)}.", fix)
+        yield Check(
+            "fail",
+            "alarms",
+            "These CloudWatch alarms do not notify the SNS topic for alarms: "
+            f"{join_names(muted, _MAX_LISTED_NAMES)}.",
+            fix,
+        )
     if not (missing or muted):
         yield Check("ok", "alarms", f"{len(alarms)} notify the alarms topic.")
 
@@ -145,7 +156,10 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
     for topic, entries in subscriptions.items():
         name = f"subscriptions to {labels.get(topic, _get_topic_name(topic))}"
         if pending := [entry for entry in entries if not is_confirmed(entry)]:
-            message = f"Not confirmed: {', '.join(map(_describe_endpoint, pending))}."
+            message = (
+                "These subscriptions are not confirmed, so they receive nothing: "
+                f"{', '.join(map(_describe_endpoint, pending))}."
+            )
             yield Check("fail", name, message, "Open the confirmation link that SNS sent.")
         elif not entries:
             yield _check_unsubscribed_topic(deployment, name, topic, has_chat=has_chat)
@@ -157,7 +171,7 @@ def _check_subscriptions(deployment: Deployment, topics: Sequence[str], declared
     existing = sum(len(entries) for entries in subscriptions.values())
     if existing < declared:
         missing = format_count(declared - existing, "configured subscription")
-        message = f"{missing} expired unconfirmed or got cancelled."
+        message = f"{missing} expired without being confirmed, or got cancelled."
         yield Check("fail", "subscriptions", message, "Subscribe them again in the SNS console.")
 
 
@@ -184,8 +198,8 @@ def _check_unsubscribed_topic(deployment: Deployment, name: str, topic: str, *, 
     if advice:
         fix = f"Subscribe to {topic}, or {advice}."
     if is_needed:
-        return Check("fail", name, "No subscriber.", fix)
-    return Check("warn", name, "No subscriber.", fix)
+        return Check("fail", name, "The SNS topic has no subscriber.", fix)
+    return Check("warn", name, "The SNS topic has no subscriber.", fix)
 
 
 def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Mapping[str, str]]) -> Check:
@@ -209,7 +223,10 @@ def _check_filters(deployment: Deployment, name: str, subscriptions: Sequence[Ma
     if not filtered:
         return Check("ok", name, f"{len(subscriptions)} confirmed.")
     message = f"A filter on message attributes may drop every message to {', '.join(filtered)}."
-    fix = "Remove the filter policy. To page only for critical findings, subscribe to the urgent topic."
+    fix = (
+        "Remove the filter policy. To page only for critical findings, subscribe to the SNS topic for "
+        "urgent alerts."
+    )
     return Check("warn", name, message, fix)
 
 

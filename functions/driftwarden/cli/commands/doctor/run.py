@@ -76,7 +76,7 @@ def _check_schema_age() -> Check:
     message = f"This CLI has AWS's resource schemas of {taken}, {format_count(days, 'day')} old."
     if days <= _MAX_SCHEMA_AGE_DAYS:
         return Check("ok", "schemas", message)
-    fix = "Upgrade the CLI and the deployment."
+    fix = "Upgrade the CLI and the Driftwarden deployment."
     return Check("warn", "schemas", f"{message} Newer properties may not be compared.", fix)
 
 
@@ -87,10 +87,20 @@ def _check_deployment(clients: Clients, name: str, *, send_test: bool) -> Iterat
     fleets = deployment.list_targets(FleetScanTarget)
     if unstable := [stack for stack in deployment.stacks if stack.status not in _STABLE_STATUSES]:
         statuses = " ".join(f"{stack.name} is {stack.status}." for stack in unstable)
-        yield Check("fail", "deployment", statuses, "Check its events, then run `make deploy`.")
+        yield Check(
+            "fail",
+            "deployment",
+            statuses,
+            "Check the stack's events in CloudFormation, then run `make deploy`.",
+        )
     elif not scanners and not fleets:
         fix = advise_change("add a stack or a fleet")
-        yield Check("fail", "deployment", f"{name} has no listed stack and no fleet.", f"To add one, {fix}.")
+        yield Check(
+            "fail",
+            "deployment",
+            f"{name} scans nothing, because its configuration has no listed stack and no fleet.",
+            f"To start scanning, {fix}.",
+        )
     else:
         counts = {"listed stack": len(scanners), "fleet": len(fleets)}
         watched = " and ".join(format_count(count, noun) for noun, count in counts.items() if count)

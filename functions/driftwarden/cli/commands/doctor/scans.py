@@ -24,7 +24,7 @@ from driftwarden.storage.latest import load_latest_reports
 _DENIAL: Final = re.compile(
     rf"\b({'|'.join(map(re.escape, sorted(ACCESS_DENIED_CODES)))}|denied|kms:Decrypt)\b"
 )
-_EVENT_HISTORY_FIX: Final = "If it lasts, see docs/guides/troubleshooting.md#busy-accounts."
+_EVENT_HISTORY_FIX: Final = "If this persists, see docs/guides/troubleshooting.md#busy-accounts."
 _MAX_LISTED_DENIALS: Final = 3
 
 
@@ -34,17 +34,20 @@ def check_fleet(deployment: Deployment, fleet: FleetScanTarget) -> Iterator[Chec
     inventory = fleet.load_inventory(deployment.reports)
     if inventory is None:
         yield Check(
-            "fail", name, "No run was found.", f"Run `{deployment.format_command('scan', fleet.name)}`."
+            "fail",
+            name,
+            "No scan of this fleet was found.",
+            f"Run `{deployment.format_command('scan', fleet.name)}`.",
         )
         return
     if inventory.gaps:
         yield from (build_failure(name, f"{gap.location}: {gap.reason}") for gap in inventory.gaps)
     elif inventory.members:
         count = sum(not member.ref.is_placeholder for member in inventory.members)
-        yield Check("ok", name, f"It has {format_count(count, 'stack')}.")
+        yield Check("ok", name, f"The fleet has {format_count(count, 'stack')}.")
     else:
         fix = advise_change("check `source`, `include`, `regions` and `state_prefix`")
-        yield Check("warn", name, "It has no stacks.", f"To add some, {fix}.")
+        yield Check("warn", name, "The fleet has discovered no stacks.", f"To add stacks, {fix}.")
 
     for marks in inventory.marks:
         if marks.problem:
@@ -110,16 +113,16 @@ def _check_last_scan(
             "warn",
             name,
             "The stack was destroyed.",
-            "If it is a listed stack, deploy it again or remove its entry.",
+            "If watched-stacks.toml lists the stack, deploy the stack again or remove its entry.",
         )
     time = format_timestamp(report.finished_at)
     if report.error:
         return build_failure(name, f"Failed at {time}: {report.error.message}")
     if _is_overdue(report.finished_at, interval_minutes):
-        fix = f"Check that its schedule is enabled, then run `{command}`."
-        return Check("fail", name, f"{time}, more than two schedule intervals ago.", fix)
+        fix = f"Check that the stack's scan schedule is enabled, then run `{command}`."
+        return Check("fail", name, f"The last scan was at {time}, more than two schedule intervals ago.", fix)
     summary = report.summary
-    message = f"{time}, {summary.checked} of {summary.resources} resources fully checked."
+    message = f"At {time}, {summary.checked} of {summary.resources} resources were fully checked."
     if report.exit_status == INCOMPLETE:
         return Check("warn", name, message, f"Run `{command}` to see the reasons.")
     return None

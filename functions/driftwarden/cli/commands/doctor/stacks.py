@@ -41,7 +41,7 @@ def _check_cloudformation(clients: Clients, refs: set[StackRef], fix: str) -> It
     source = open_source(SourceKind.CLOUDFORMATION, clients, regions=sorted({ref.region for ref in refs}))
     if missing := refs - set(source.list_stacks()):
         names = ", ".join(f"{ref.name} ({ref.region})" for ref in sorted(missing))
-        message = " ".join([f"Not found: {names}.", *source.warnings])
+        message = " ".join([f"These watched stacks were not found: {names}.", *source.warnings])
         yield Check("fail", "CloudFormation stacks", message, fix)
     else:
         yield Check("ok", "CloudFormation stacks", "Each watched stack is deployed.")

@@ -164,7 +164,7 @@ def _offer_responses(
         items += iter_scanned_items(source.session, [item for item in reports if item.ref.source is kind])
     session.out.print_deferred_notes()
     if walk_through(session.out, items):
-        session.out.print_line("The exit status is that of the scan before your responses.")
+        session.out.print_line("The exit status reflects the scan before your responses.")
 
 
 def _note_omitted_reads(session: CommandSession, sources: Sequence[SourceStacks], totals: _Totals) -> None:

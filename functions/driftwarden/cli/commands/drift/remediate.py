@@ -53,8 +53,9 @@ def remediate_stacks(
         refs = _exclude_managed_stacks(session, options, refs)
         if not (session.store.control.has_bucket or options.ignore_file):
             session.out.warn(
-                "this can undo accepted and ignored values. If you have any, add --ignore-file, or run this "
-                "in the account of your deployment."
+                "this revert can undo accepted and ignored values, because no stored list of them was "
+                "found. If you have such values, add --ignore-file, or run this command in the account of "
+                "your Driftwarden deployment."
             )
 
     loaded = load_states(session, refs, raise_errors=len(refs) == 1)
@@ -195,7 +196,10 @@ def _accept(session: CommandSession, options: DriftOptions, scanned: StackScanDe
         result = _STATE_UPDATED if is_state_updated else advice.accepted
         session.out.print_line(f"✓ {result.format(**fields)}")
         if is_state_updated and plan.state_count < plan.count:
-            session.out.print_line(f"The state has no place for {plan.count - plan.state_count} of them.")
+            session.out.print_line(
+                f"cdkd's state cannot hold {plan.count - plan.state_count} of these values, so only "
+                "Driftwarden knows that they are accepted."
+            )
     return SUCCESS
 
 
@@ -211,4 +215,7 @@ def _propose_rule_file(options: DriftOptions, scanned: StackScanDetails) -> str:
     arguments += ["--ignore-file", str(options.ignore_file or PROPOSED_RULE_FILE)]
     arguments += list_scan_arguments(("source", "profile", "role_arn"))
     command = format_cli_command(options.deployment, "accept", *arguments)
-    return f"There is no deployment to store this in. To use a file that you keep in git, run: {command}"
+    return (
+        "There is no Driftwarden deployment to store this in. To use a file that you keep in git, run: "
+        f"{command}"
+    )

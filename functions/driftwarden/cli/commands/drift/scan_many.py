@@ -109,7 +109,13 @@ def _note_unconfirmed_reverts(report: StackReport, session: CommandSession) -> S
     try:
         reverts = session.store.control.load_unconfirmed(report.ref)
     except StateError as error:
-        return replace(report, warnings=(*report.warnings, f"unconfirmed reverts were not checked: {error}"))
+        return replace(
+            report,
+            warnings=(
+                *report.warnings,
+                f"the CLI could not check whether earlier reverts have taken effect: {error}",
+            ),
+        )
     now = format_timestamp(datetime.now(UTC))
     warnings = []
     for revert in reverts:

@@ -122,7 +122,10 @@ def _apply_arn(options: ExplainOptions) -> ExplainOptions:
 def _explain_selected(session: CommandSession, options: ExplainOptions) -> int:
     """Explain what an id, a construct path, or a stack and a resource select."""
     if options.account:
-        raise UsageError("--account applies only to a stack or a physical name. Name the finding's id.")
+        raise UsageError(
+            "--account applies only to a stack or a physical name. To explain a finding in another account, "
+            "give its id without --account."
+        )
     bucket = find_reports_bucket(session)
     stored = _find_stored(session, options, bucket)
     return _explain_resource(
@@ -169,14 +172,17 @@ def _describe_search(
 ) -> str:
     """Say that no resource has the name, and where the search has not looked."""
     if options.account not in ("", session.clients.account_id):
-        return f"No finding names such a resource. To search account {options.account}, add --role-arn."
+        return (
+            f"No finding is about a resource with this name. To search account {options.account}, add "
+            "--role-arn."
+        )
     failures = search.coverage.failures.values()
     if failures and all(map(is_denied, failures)):  # As under the viewer and responder policies.
         return (
-            "No finding names such a resource. It may exist without drift, or be unwatched, in a stack that "
-            "your credentials cannot read."
+            "No finding is about a resource with this name. The resource may still exist in a stack that "
+            "your credentials cannot read, and either have no drift or not be scanned."
         )
-    problem = "It is no physical name or ARN in the stacks that were searched."
+    problem = "No resource in the stacks that were searched has this physical name or ARN."
     if isinstance(error, StateNotFound):  # It names the places already.
         return problem
     return str(search.sources.build_not_found_error(problem))
@@ -247,7 +253,7 @@ def _find_stored(
 def _describe_read_error(error: DriftwardenError) -> str:
     # The viewer and responder policies read no stack, so a denial is expected and needs no fix.
     if get_error_code(error.__cause__) in ACCESS_DENIED_CODES:
-        return "Your credentials cannot read them."
+        return "Your credentials cannot read the live values."
     return str(error)
 
 
@@ -257,7 +263,10 @@ def _open_stack(session: CommandSession, target: str, stored: StoredFinding) -> 
     if stored.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID):
         raise UsageError("The finding is about a scan, not about a resource.")
     if stack.ref.is_placeholder:
-        raise UsageError("Only a deployment reads a resource that belongs to no stack.")
+        raise UsageError(
+            "This resource is unmanaged (it belongs to no stack), so only scheduled scans read its live "
+            "values."
+        )
     if stack.account != session.clients.account_id:
         raise ConfigurationError(f"For live values, add --role-arn with a role in account {stack.account}.")
     if is_finding_id(target):
@@ -275,7 +284,7 @@ def _scan_resource(
     settings = replace(settings, only=only, keeps_details=True, records_decisions=True)
     (scan,) = run_scan(session, [state], settings)
     if not scan.results:
-        raise ReadError(f"A deploy has just removed {logical_id} from {ref.name}.")
+        raise ReadError(f"A stack update has just removed {logical_id} from {ref.name}.")
     return scan, scan.state.records[logical_id]
 
 
@@ -371,8 +380,9 @@ def _print_live_properties(
     scan, record = _scan_resource(session, ref, logical_id, replace(settings, allows_partial_reads=False))
     if record.has_unknown_versions:
         raise ReadError(
-            f"The values of {logical_id} are not printed: the events of {ref.name} show which are secret, "
-            "and could not be read. Allow cloudformation:DescribeStackEvents, or deploy the stack."
+            f"The values of {logical_id} are not printed, because some may be secret. The stack events of "
+            f"{ref.name} show which values are secret, but they could not be read. Allow "
+            "cloudformation:DescribeStackEvents, or deploy the stack."
         )
     (result,) = scan.results
     baseline = result.resolved_baseline

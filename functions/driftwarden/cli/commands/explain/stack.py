@@ -71,7 +71,9 @@ def _load_watched(session: CommandSession, options: ExplainOptions) -> WatchedSt
         deployment = session.deployment.find()
     except DeploymentNotFound as error:
         target = options.target
-        advice = f"Nothing watches {target} from here; `driftwarden drift` compares it once."
+        advice = (
+            f"No scheduled scan of {target} is known. To compare the stack once, run `driftwarden drift`."
+        )
         raise DeploymentNotFound(f"{error} {advice}") from None
     return WatchedStacks(deployment.reports, deployment)
 
@@ -116,7 +118,7 @@ def _describe_watcher(
         yield StyledLine(f"{stack.description} is not watched.", "warn")
         yield from map(StyledLine, watched.explain_unwatched(StackQuery.from_stack(stack)))
     else:
-        hint = "Without --reports-bucket, this shows if it is still watched."
+        hint = "To see whether it is still watched, run this command without --reports-bucket."
         yield StyledLine(f"{stack.description} has stored scans. {hint}")
 
 
@@ -164,9 +166,9 @@ def _describe_findings(
             yield StyledLine(f"  {reason}")
     yield StyledLine("")
     if history.waiting_event:
-        yield StyledLine(f"{history.waiting_event} Its edit, if any, is not known yet.", "warn")
+        yield StyledLine(f"{history.waiting_event} It is not known yet whether that caused drift.", "warn")
     elif not reasons:
-        yield StyledLine("Nothing was found, so there was nothing to alert.")
+        yield StyledLine("Nothing was found, so there was nothing to alert about.")
     for notice in history.pending_notices:
         yield StyledLine(f"Not alerted yet: {notice.message}", "warn")
     for problem in history.problems:
@@ -190,7 +192,7 @@ def _describe_gaps(watched: WatchedStacks, history: FindingHistory) -> Iterator[
         )
     yield from (StyledLine(f"Not compared: {gap}", "warn") for gap in last.gaps)
     if more := last.gap_count - len(last.gaps):
-        yield StyledLine(f"The report has {more:,} more that were not compared.", "warn")
+        yield StyledLine(f"The report has {more:,} more items that were not compared.", "warn")
     yield StyledLine(f"Report: {watched.reports.get_url(last.report_key)}", "dim")
 
 
@@ -209,7 +211,7 @@ def _describe_last_scan(history: FindingHistory) -> Iterator[StyledLine]:
             counts = f" Fully compared: {last.checked:,} of {format_count(last.resources, 'resource')}."
         yield StyledLine(f"Last full scan: {format_time(history.scanned_at)}.{counts}")
     else:
-        yield StyledLine("It has not been scanned fully yet, so nothing is known about drift.", "warn")
+        yield StyledLine("The stack has not been scanned fully yet, so nothing is known about drift.", "warn")
     if history.updated_at and is_before(history.scanned_at, history.updated_at):
         yield StyledLine(f"Last scan of changed resources: {format_time(history.updated_at)}.")
 
@@ -230,7 +232,10 @@ def _describe_next_scan(watched: WatchedStacks, target: ScanTarget, history: Fin
         label = "Next scan of the fleet"
         since = inventory.listed_at
         if ScannerSettings(scan_interval_minutes=target.interval_minutes).is_frequent:
-            note = " It scans what was deployed or written to, and everything once a day."
+            note = (
+                " That scan covers only the stacks with a recent update or write. Every stack is scanned "
+                "once a day."
+            )
 
     if not since:
         return StyledLine(f"{label}: within {target.interval_minutes:,} minutes.{note}")

@@ -36,7 +36,8 @@ from driftwarden.wording.next_steps import NextStep
 
 _MAX_RULES: Final = 25
 _LOOKUP_LIMITS: Final = (
-    "Events take minutes to appear, and data events and events older than 90 days are not available."
+    "CloudTrail events take minutes to appear, and data events and events older than 90 days are not "
+    "available."
 )
 
 
@@ -61,7 +62,7 @@ def format_explanation(
     if not is_whole:
         paths = {format_path(finding.path) for finding in findings}
         origins = [row for row in origins if row.path in paths]
-    yield from _format_section("DEPLOYS", (f"{row.path}: {row.verdict}. {row.rule}" for row in origins))
+    yield from _format_section("STACK UPDATES", (f"{row.path}: {row.verdict}. {row.rule}" for row in origins))
     yield from _format_section("CLOUDTRAIL", dict.fromkeys(_format_writes(details, findings)))
     if verbose or not findings:
         yield from _format_history(details)
@@ -110,8 +111,11 @@ def _format_first_steps(
     steps = _iter_next_steps(details, commands, findings[:1], _select_offer(details, commands, findings))
     yield from _format_section("NEXT STEP", (f"- {step}" for step in steps if not step.is_secondary))
     if len(findings) > 1:
-        yield StyledLine("  For another finding, use its id. A revert's plan lists all that it changes.")
-    more = "the rule code, the history, the report's link and ignore rules"
+        yield StyledLine(
+            "  To respond to another finding, use its id instead. A revert's plan lists everything that it "
+            "will change."
+        )
+    more = "the severity rule, the history, the report's link and ignore rules"
     if omitted:
         more = f"{format_count(omitted, 'other finding')} of this resource, and more details"
     if findings or omitted:
@@ -151,7 +155,11 @@ def _format_section(title: str, lines: Iterable[str], style: Style = "") -> Iter
 def _format_missing_finding(details: ResourceDetails) -> Iterator[StyledLine]:
     name = details.finding_id
     if details.resource and is_finding_id(name) and all(item.id != name for item in details.report.findings):
-        yield StyledLine(f"  this scan has no difference with the id {name}; see HISTORY", "warn")
+        yield StyledLine(
+            f"  this scan found no difference with the id {name}. HISTORY shows what happened to earlier "
+            "findings",
+            "warn",
+        )
 
 
 def _format_heading(details: ResourceDetails, *, verbose: bool) -> Iterator[StyledLine]:
@@ -199,14 +207,17 @@ def _format_writes(details: ResourceDetails, findings: Sequence[Finding]) -> Ite
         for writer in author.identities:
             if writer.is_earlier:
                 write = f"{writer.name}, {format_time(writer.time)}, with {writer.event} ({writer.tool})"
-                yield f"earlier writer: {write}: {writer.url}"
+                yield f"earlier write by {write}: {writer.url}"
 
 
 def _format_rules(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
     # Where a rule names a role, these rules would hide everyone else's edits too.
     findings = [finding for finding in findings if not finding.rule_roles]
     if findings:
-        yield "# If another tool makes a change, add its rule to ignore.toml (docs/guides/ignore-rules.md)."
+        yield (
+            "# If automation makes a change, add the matching rule to ignore.toml "
+            "(docs/guides/ignore-rules.md)."
+        )
     for finding in findings[:_MAX_RULES]:
         yield from format_ignore_rule(stack, finding)
     if omitted := findings[_MAX_RULES:]:
@@ -243,7 +254,11 @@ def _iter_next_steps(
     yield from commands.iter_remediation_steps(with_status, offer)
     yield from _offer_keep(details, commands, findings)
     if findings and not commands.ref.is_placeholder:
-        yield NextStep("Deploying the same template does not undo a change", is_secondary=True)
+        yield NextStep(
+            "Deploying the same template again does not undo an edit, because unchanged resources are "
+            "skipped",
+            is_secondary=True,
+        )
     if findings and details.scanner:
         yield NextStep("To confirm the result now", commands.format_stack_command("scan"), is_secondary=True)
     for advice in dict.fromkeys(filter(None, (item.exposure_advice for item in details.tracked))):
@@ -284,11 +299,14 @@ def _offer_keep(
 def _explain_clean_result(details: ResourceDetails) -> str:
     """Return the advice for a clean resource, which may still have an open finding in the history."""
     if details.history is None or not details.history.updated_at:
-        return f"{NOT_CHECKED} To check them, use the account, region and name of your deployment"
+        return f"{NOT_CHECKED} To check them, use the account, region and name of your Driftwarden deployment"
     if any(item.is_open for item in details.tracked):
-        return "The deployment's finding is still open, but this check missed it. Confirm with a new scan"
+        return (
+            "The finding from scheduled scans is still open, but this check did not find the difference. "
+            "Confirm with a new scan"
+        )
     if details.report.findings:
-        return "The differences above are hidden. Review whether they are still intended"
+        return "The differences above are suppressed. Review whether they are still intended"
     if any(item.exposure_advice for item in details.tracked):
         return "The resource matches its expected values again, so nothing is left to revert"
     return "No action is needed"

@@ -86,7 +86,7 @@ def _load_log(bucket: ReportBucket, options: HistoryOptions, period: Period) -> 
             options.names, results.modified, regions=options.regions, source=options.source
         )
     except UsageError as error:
-        raise UsageError(f"{error} To find a resource, an author or a value, use --search.") from None
+        raise UsageError(f"{error} To find a resource, a value or who made an edit, use --search.") from None
     cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
     unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
     reader = LogReader(bucket, unlogged, lambda stack: stack in selection.stacks)
@@ -132,7 +132,10 @@ def _print_edits(
         out.warn(warning)
     searched = period.describe(bucket)
     summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
-    summary += " A live edit that has had no event since the period began is only in `status`."
+    summary += (
+        " An open edit is not listed if nothing has happened to it since the period began. `driftwarden "
+        "status` lists all open edits."
+    )
     if options.selected_format == "csv":
         out.write_document([finder.render_csv(log.loaded, matches)], options.output_file)
         out.print_note(summary)

@@ -95,7 +95,9 @@ def run_init(options: InitOptions) -> int:
         file.write(f"{_HEADER}\n\n{_format_tables(tables)}")
 
     if not options.subscribe:
-        session.out.warn("The alerts topic has no subscriber. Set alert_subscriptions in [defaults].")
+        session.out.warn(
+            "The SNS topic for alerts will have no subscriber. Set alert_subscriptions in [defaults]."
+        )
     advice = _advise_on_deploy(session, path, deployment, tables)
     roots = {ref.root for ref in (*selection.listed, *selection.discovered)}
     session.out.print_line(f"Wrote {path} for {format_count(len(roots), 'stack')}. {advice}")
@@ -126,15 +128,15 @@ def _advise_on_deploy(
         # A deployment does not publish a fleet's settings, so the same name can select fewer stacks.
         if replaced := [fleet.name for fleet in fleets if (fleet.name, None) in written]:
             session.out.warn(
-                f"Deploying this file replaces the settings of the deployed fleet {replaced[0]}, and ends "
+                f"Deploying this file replaces the settings of the deployed fleet {replaced[0]}, and stops "
                 "the scans of the stacks, regions and accounts that it omits. Compare it with the file that "
                 "you deployed."
             )
     if not omitted:
         return f"Review it, then run: {_format_deploy_command(path)}"
     return (
-        f"Do not deploy it as it is: that would end the scans of {join_names(omitted, _MAX_NAMES)}. "
-        "Copy its tables, apart from [defaults], into the file that you deployed, and deploy that one."
+        f"Do not deploy it as it is: that would stop the scans of {join_names(omitted, _MAX_NAMES)}. Copy "
+        "its TOML tables, apart from [defaults], into the file that you deployed, and deploy that file."
     )
 
 
@@ -180,8 +182,8 @@ def _append_text(before: str, addition: str, path: Path) -> str:
         tomllib.loads(after)
     except tomllib.TOMLDecodeError as error:
         raise ConfigurationError(
-            f"{path} was not changed, because no table can follow an array such as `stacks = [...]`. "
-            "Add the settings above to that array."
+            f"{path} was not changed, because TOML does not allow appending a table to an inline array such "
+            "as `stacks = [...]`. Add the settings above to that array."
         ) from error
     return after
 
@@ -237,7 +239,9 @@ def _match_stacks(search: StackSearch, globs: Sequence[str]) -> tuple[list[Stack
 
 def _check_coverage(search: StackSearch) -> None:
     if search.coverage.failures:
-        raise StateError(f"{search.coverage.describe_failures()} To skip a source, use --source.")
+        raise StateError(
+            f"{search.coverage.describe_failures()} To search only CloudFormation or only cdkd, use --source."
+        )
 
 
 def _limit_to_searched(

@@ -106,7 +106,8 @@ def _find_source_line(item: KeepResult, source_lines: Mapping[str, str]) -> str 
 def _format_parameters(parameters: Mapping[str, str]) -> Iterator[StyledLine]:
     if parameters:
         yield StyledLine(
-            "Pass these parameters when you deploy. A new Default does not change an existing stack."
+            "Pass these parameters when you deploy. Changing a parameter's Default is not enough, because "
+            "an existing stack keeps its previous value."
         )
     for name, value in parameters.items():
         yield StyledLine("  " + shlex.quote(f"{name}={value}"), may_wrap=False)
@@ -118,4 +119,7 @@ def _summarize(report: KeepReport) -> Iterator[str]:
     yield from report.notes
     if report.not_compared:
         names = join_names(list(report.not_compared), _MAX_NAMES)
-        yield f"Edits can be missing, because these were not fully compared (see `drift`): {names}."
+        yield (
+            "Some edits may be missing, because these resources were not fully compared (see `drift`): "
+            f"{names}."
+        )

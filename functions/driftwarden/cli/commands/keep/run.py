@@ -191,7 +191,8 @@ def _scan_selected(session: CommandSession, ref: StackRef, selectors: Sequence[s
 def _require_stable(state: StackState) -> None:
     if not state.is_stable:
         raise StateError(
-            f"A deploy of {state.ref.name} is running or has failed. Let it finish, or repair it."
+            f"A stack update of {state.ref.name} is running or has failed. Wait for the update to finish, "
+            "or repair the stack."
         )
 
 
@@ -212,7 +213,7 @@ def _check_selection(
         if resource.cause or is_incomplete(resource):
             session.out.warn(_explain_not_compared(resource))
     if only and not with_findings:
-        raise UsageError("--only selects no finding. `driftwarden drift` lists them.")
+        raise UsageError("--only selects no finding. `driftwarden drift` lists the findings.")
 
 
 def _explain_not_compared(resource: ResourceResult) -> str:
@@ -249,7 +250,7 @@ def _add_nested_stack(report: KeepReport, child: StackReport, template: Path | N
     if template:
         arguments += ["--template", str(template)]
     arguments += ["--stack-region", ref.region, *list_scan_arguments()]
-    reason = f"It is in a nested stack, which has its own template. Run `{shlex.join(arguments)}`."
+    reason = f"The resource is in a nested stack, which has its own template. Run `{shlex.join(arguments)}`."
     edits = [
         KeepResult(finding=item, status=Status.REFUSED, reason=reason)
         for item in child.findings

@@ -30,7 +30,10 @@ from driftwarden.predeploy.new_stack import NewStack
 from driftwarden.predeploy.report import StackPrediction, compute_exit_code
 from driftwarden.state.cloudformation.api import StackApi
 
-_NO_SNAPSHOT: Final = "Without a snapshot, undeclared edits that an earlier deploy captured are not checked."
+_NO_SNAPSHOT: Final = (
+    "Without a snapshot from scheduled scans, an edit of a property that the template omits is not checked "
+    "if cdkd recorded the edited value during an earlier stack update."
+)
 
 
 def run_predeploy(options: PredeployOptions) -> int:
@@ -77,7 +80,10 @@ def _run_check(
     for new in local:
         ref = StackRef(new.name, new.region or region, kind)
         if new.account not in ("", session.clients.account_id):
-            problem = f"It belongs to account {new.account}. Use its credentials, or name the other stacks."
+            problem = (
+                f"The stack belongs to account {new.account}. Use credentials for that account, or name "
+                "only the other stacks."
+            )
             results.append(StackPrediction(ref=ref, problems=(problem,)))
             continue
         if deployed := _list_deployed(session, ref):
@@ -144,12 +150,15 @@ def _describe_missing_stack(
     is_named = names or options.change_set or Path(path).is_dir()
     if not is_named:  # The name is that of the template file.
         raise UsageError(
-            f"There is no stack {ref.name} in {ref.region}. Name the stack after the template file."
+            f"There is no stack {ref.name} in {ref.region}. Give the stack's name as a second argument, "
+            "after the template file."
         )
     if ref.source is SourceKind.CDKD:
         with suppress(StateError):
             StackApi(session.clients, ref.region).describe(ref.name)
-            problem = "It has no cdkd state, but exists in CloudFormation. Use --source cloudformation."
+            problem = (
+                "The stack has no cdkd state, but exists in CloudFormation. Use --source cloudformation."
+            )
             return StackPrediction(ref=ref, problems=(problem,))
     return StackPrediction(ref=ref, is_new=True)
 

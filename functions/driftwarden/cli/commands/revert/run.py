@@ -28,8 +28,8 @@ from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.s3 import ReportBucket
 
 _CONFLICTING_ARGUMENTS: Final = (
-    "Name either finding ids, or one stack or construct path. Ids do not take --stack-region, "
-    "--source and --remove-undeclared."
+    "Name either finding ids, or one stack or construct path. Finding ids cannot be combined with "
+    "--stack-region, --source or --remove-undeclared."
 )
 
 
@@ -88,7 +88,7 @@ def approve_plan(options: DecisionOptions) -> int:
     for line in render_plan_status(plan_status):
         gate.out.print_line(line)
     if sys.stdin.isatty() and not gate.out.confirm("Approve this plan?"):
-        gate.out.print_line("No decision was sent.")
+        gate.out.print_line("No decision was sent, so the plan was neither approved nor rejected.")
         return FAILED
 
     # Without a run, the recorder says that no approval is pending.
@@ -96,7 +96,7 @@ def approve_plan(options: DecisionOptions) -> int:
     response = gate.client.decide(plan_status.plan.plan_id, "approve", reason=options.reason, number=number)
     message = "Approved."
     if response["missing"]:
-        message += f" It needs {format_count(response['missing'], 'more approval')}."
+        message += f" It needs {format_count(response['missing'], 'more approval')} before the revert starts."
     message += f" Follow it: {_format_command(options, 'show', shorten_id(plan_status.plan.plan_id))}"
     gate.print_result(response, [message])
     return SUCCESS
@@ -154,10 +154,10 @@ def _refuse_finding_id(client: ApprovalClient, options: PlanOptions) -> None:
     finding_id = options.plan_id
     if not is_finding_id(finding_id):
         return
-    message = f"{finding_id} is the id of a finding, and this command needs that of a plan."
+    message = f"{finding_id} is the id of a finding, but this command needs the id of a plan."
     for request in client.list_requests():
         if request.status == "open" and finding_id in (request.scope or {}).get("findings", ()):
-            message += f" Plan {shorten_id(request.plan_id)} is open for it."
+            message += f" Plan {shorten_id(request.plan_id)} is open for that finding."
     raise UsageError(f"{message} List the requests: {_format_command(options, 'list')}")
 
 
@@ -205,7 +205,9 @@ def _select_stack(
     bucket: ReportBucket, query: StackQuery, options: RequestOptions, caller_region: str
 ) -> dict[str, Any]:
     if is_pattern(query.name):
-        raise UsageError("A request is for one stack. Name it without a pattern.")
+        raise UsageError(
+            "A revert request covers only one stack. Give the stack's exact name instead of a pattern."
+        )
     region = options.stack_region
     may_be_id = is_id_part(query.name)
     if may_be_id or not region:
@@ -247,7 +249,10 @@ def _find_stack(bucket: ReportBucket, stacks: Sequence[StackId], path: str) -> S
 
     found = search_stacks(stacks, path, list_findings)
     if not found:
-        raise UsageError(f"The deployment has no open finding in {path}.")
+        raise UsageError(f"Scheduled scans have no open finding in {path}, so there is nothing to request.")
     if len(found) > 1:
-        raise UsageError(f"{path} has findings in several stacks: {format_choices(list(found))}")
+        raise UsageError(
+            f"{path} has findings in several stacks, but a revert request covers only one stack. Use one "
+            f"of: {format_choices(list(found))}"
+        )
     return next(iter(found))

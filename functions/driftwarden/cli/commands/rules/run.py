@@ -88,7 +88,10 @@ def store_rules(options: LocalFileOptions) -> int:
         if version:
             cause = "has changed since your `rules show`"
         else:
-            cause = f"exists, and {file} does not name its version"
+            cause = (
+                f"exists, and {file} lacks the `driftwarden-version` comment that shows which version you "
+                "edited"
+            )
         raise StateConflict(
             f"Nothing was stored: {uri} {cause}. Run `driftwarden rules show > {file}.new`, make your edit "
             "there, and store that file."
@@ -99,7 +102,7 @@ def store_rules(options: LocalFileOptions) -> int:
     save_rule_file(session, control, body.decode(), stored)
     if parsed.exclusions:
         session.out.print_note(
-            "Exclusions apply from each fleet's next scan. `driftwarden scan` starts one now."
+            "Exclusions apply from each fleet's next scan. `driftwarden scan` starts that scan now."
         )
     return SUCCESS
 
@@ -119,7 +122,10 @@ def _check_listed_stacks(session: CommandSession, file: RuleFile) -> Iterator[st
     listed = session.deployment.find().list_targets(StackScanTarget)
     for exclusion in file.exclusions:
         if names := sorted({target.name for target in listed if exclusion.matches(target.stack_id)}):
-            yield f"listed stacks cannot be excluded, so {exclusion.scope} does not cover {', '.join(names)}."
+            yield (
+                f"stacks that watched-stacks.toml lists by name cannot be excluded, so {exclusion.scope} "
+                f"does not cover {', '.join(names)}."
+            )
 
 
 def _get_kind(session: CommandSession) -> SourceKind:

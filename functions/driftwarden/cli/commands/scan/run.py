@@ -74,7 +74,10 @@ def run_scan(options: ScanOptions) -> int:
     try:
         deployment = lookup.find()
     except DeploymentNotFound as error:
-        advice = "`scan` needs a deployment. To compare stacks without one, use `driftwarden drift`."
+        advice = (
+            "`scan` needs a Driftwarden deployment. To compare stacks with only your own credentials, use "
+            "`driftwarden drift`."
+        )
         raise DeploymentNotFound(advice, *error.lines) from error
     names = options.names or ("*",)
     queries = [
@@ -121,8 +124,9 @@ def _load_result(deployment: Deployment, body: dict[str, Any], fleet: str) -> Sc
         report = ScanReport.parse(_read_report(deployment, body["report"]))
     except InvalidObjectError as error:
         raise DriftwardenError(
-            f"The scan ended with status {body['exitStatus']}, but its report is unreadable. Check that you "
-            f"can read s3://{deployment.reports.name} and that the CLI has the deployment's version."
+            f"The scan finished with status {body['exitStatus']}, but its report is unreadable. Check that "
+            f"you can read s3://{deployment.reports.name} and that the CLI and the Driftwarden deployment "
+            "have the same version."
         ) from error
     alert = describe_alert(
         deployment, report, fleet, is_sent=body["alerted"], was_due=body.get("alertDue", False)
@@ -156,7 +160,8 @@ def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
         time.sleep(_POLL_SECONDS)
     if status != "SUCCEEDED":
         raise DriftwardenError(
-            f"The scan of the fleet ended as {status}. Check the execution {arn}, then redrive it."
+            f"The scan of the fleet stopped with status {status}. Check the Step Functions execution {arn}, "
+            "then redrive it."
         )
     return started["startDate"].replace(microsecond=0)
 
@@ -188,7 +193,11 @@ def _collect_fleet_results(
                 message = UNCONFIRMED
             yield ScanResult(name=stack.name, exit_status=report.exit_status, message=message, report=report)
         else:
-            yield ScanResult(name=stack.name, exit_status=INCOMPLETE, message="Not scanned this time.")
+            yield ScanResult(
+                name=stack.name,
+                exit_status=INCOMPLETE,
+                message="This scan of the fleet produced no new report for the stack.",
+            )
 
 
 def _format_result(deployment: Deployment, result: ScanResult) -> list[str]:

@@ -91,7 +91,7 @@ def _get_detail(stack: StackRow, finding: FindingRow) -> str:
     if finding.suppression:
         return finding.suppression
     if finding.is_partly_undone:
-        return f"{PARTLY_UNDONE} by the author"
+        return f"{PARTLY_UNDONE} by whoever made the edit"
     if tool := find_managing_tool(stack.stack_id.ref):
         return f"managed by {tool.name}"
     return ""

@@ -39,12 +39,13 @@ from driftwarden.wording.display import format_gap_count
 
 _MAX_UNWATCHED_NAMES: Final = 5
 _NO_DEPLOYMENT_READ: Final = (
-    "The deployment was not read, because --reports-bucket or its environment variable is set. A fleet that "
-    "has stopped and a listed stack that was never scanned are therefore not shown."
+    "The Driftwarden deployment's configuration was not read, because --reports-bucket or its environment "
+    "variable is set. This list therefore does not show a fleet whose scans have stopped, or a configured "
+    "stack that was never scanned."
 )
 _NO_UNMANAGED: Final = (
-    "No open finding is about a resource that belongs to no stack. "
-    "Only fleets look for such resources, and only for new ones."
+    "No open finding is about an unmanaged resource (a resource that belongs to no stack). Only fleets look "
+    "for unmanaged resources, and they find only newly created resources."
 )
 
 
@@ -100,7 +101,8 @@ def _load(session: CommandSession, now: datetime) -> tuple[ReportBucket | None, 
         deployment = session.deployment.find()
     except ConfigurationError as error:
         advice = (
-            "You can also pass --reports-bucket. To scan without a deployment, run `driftwarden drift --all`."
+            "You can also pass --reports-bucket. To scan without a Driftwarden deployment, run `driftwarden "
+            "drift --all`."
         )
         session.out.print_error(f"{error} {advice}")
         return None, EstateStatus(

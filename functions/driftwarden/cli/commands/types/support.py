@@ -85,7 +85,7 @@ def _describe_reverts(name: str, spec: ResourceType | None) -> Iterator[str]:
         yield f"removal permissions: {', '.join(actions)}"
     if recreation := find_recreation(name):
         restores = (call.operation for write in recreation.writes for call in list_write_operations(write))
-        yield "if deleted, put back by " + ", ".join(call for call in restores if "Delete" not in call)
+        yield "if deleted, restored by " + ", ".join(call for call in restores if "Delete" not in call)
 
     writes = ["UpdateResource"]
     if spec and spec.has_reader:
@@ -119,7 +119,7 @@ def list_unread_properties(spec: ResourceType) -> list[tuple[str, str]]:
     reasons = {
         path: _get_unread_reason(prop) for path, prop in spec.properties.items() if _get_unread_reason(prop)
     }
-    reasons |= dict.fromkeys(spec.deploy_inputs, "only an input to the deploy")
+    reasons |= dict.fromkeys(spec.deploy_inputs, "only an input to a stack update")
     schema = get_schema(spec.name)
     if spec.calls and schema is not None:
         # Only top-level properties are listed.

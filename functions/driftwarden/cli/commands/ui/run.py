@@ -33,5 +33,8 @@ def _open_workspace(options: UiOptions) -> Workspace:
     try:
         return Workspace(create_session(options))
     except DeploymentNotFound as error:
-        advice = "For a page without a deployment, run `driftwarden drift --format html --all -o drift.html`."
+        advice = (
+            "To get a web page without a Driftwarden deployment, run `driftwarden drift --format html --all "
+            "-o drift.html`."
+        )
         raise DeploymentNotFound(*error.lines, advice) from error
