@@ -22,7 +22,8 @@ RETIRED: Final = {
     "revert role": r"writer role|(?<!-)\breverter\b",
     "hub account": r"deployment's account",
     "location": r"state source",
-    "stack update": r"\b(?:after|before|during|by) (?:an?|the) deployment\b|(?:failed|last|running) deployment"
+    "stack update": r"\b(?:after|before|during|by) (?:an?|the) deployment\b"
+    r"|(?:failed|last|running) deployment"
     r"|deployment (?:(?:is|was) running|(?:can |may )?(?:changes|deletes|overw|replace|update))",
 }
 """Patterns of retired words, by the term to use instead."""
