@@ -65,7 +65,8 @@ def find_stack_by_findings(environment: RevertEnvironment, ids: list[str]) -> St
         return stack
     raise UsageError(
         f"{describe_unknown_id(ids[0])} It belongs to no stack that allows reverts in this Driftwarden "
-        "deployment. Check the id, the --deployment option, and that the stack has `revert = true`."
+        "deployment. Check the id, that this is the right deployment, and that the stack has `revert = "
+        "true`."
     )
 
 

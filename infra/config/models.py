@@ -132,8 +132,8 @@ class _ConfigFile(DeploymentConfig):
     def _validate_default_bucket(self) -> _ConfigFile:
         if self.defaults.state_bucket and all(table.is_remote for table in self.tables):
             raise ValueError(
-                "defaults.state_bucket: not used with a role in another account; set it in each stack "
-                "or fleet"
+                "defaults.state_bucket: not used with role_arn, role_arns or organization_id; set it in each "
+                "stack or fleet"
             )
         return self
 

@@ -161,8 +161,8 @@ class DailyDigest(Construct):
             self,
             "Failed",
             metric=self._function.metric_errors(period=cdk.Duration.minutes(5), statistic="Sum"),
-            description="The daily digest failed. No change is lost, because the next digest "
-            "includes it. Run `driftwarden doctor`.",
+            description="The daily digest failed. The next digest will include the unsent changes. Run "
+            "`driftwarden doctor`.",
             topic=topic,
         )
         # As in `create_missed_scan_alarm`, a new deployment starts without data, and does not notify.

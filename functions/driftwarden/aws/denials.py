@@ -78,8 +78,8 @@ def format_config_advice(name: str, values: Iterable[str]) -> str:
     if is_deployed():
         return advise_additions({name: listed})
     return (
-        f"if the caller is a role of the Driftwarden deployment, use the setting `{name} = "
-        f"{json.dumps(listed)}`"
+        f"if the caller is a role of the Driftwarden deployment, add `{name} = {json.dumps(listed)}` to its "
+        "configuration, and keep any existing entries"
     )
 
 

@@ -34,7 +34,7 @@ DRIFT_AWARE_CHANGE_SET: Final = (
     "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"
 )
 _PLAIN_FIRST_WORD: Final = re.compile(r"^(?!cdkd)[a-z]+(?=[ ,']|$)")
-_REMOVE_AND_ADD: Final = "Remove it from the app and deploy, then add it back and deploy"
+_REMOVE_AND_ADD: Final = "Remove it from the template or CDK app and deploy, then add it back and deploy"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -101,6 +101,6 @@ def check_seen_values(
         locations = escape_controls(", ".join(truncate_list(changed, _MAX_LISTED)))
         raise ValueChangedError(
             f"The live value of {locations} is no longer the one that you saw, so no revert was requested. "
-            "Scan the stack, and review the new value."
+            "Review the finding again after the next scan, or start a scan now."
         )
     return not_compared

@@ -194,7 +194,7 @@ class TestExecution:
         assert gate.execute(plan) == {"results": {"changedSincePlanned": 1, "reverted": 1}}
         assert gate.calls.writes == ["SetQueueAttributes returns"]
         reasons = {r["logicalId"]: r["reason"] for r in gate.list_documents("results")}
-        assert "its live values changed" in reasons["Orders"]
+        assert "the resource's live values changed" in reasons["Orders"]
         gate.verify(plan)
         assert gate.notify(plan)["ending"] == "partiallyReverted"
 
@@ -204,7 +204,8 @@ class TestExecution:
         gate.record(VisibilityTimeout=45)
         assert gate.execute(plan) == {"results": {"changedSincePlanned": 2}}
         assert gate.calls.writes == []
-        assert "its expected values or its physical id changed" in gate.list_documents("results")[0]["reason"]
+        reason = gate.list_documents("results")[0]["reason"]
+        assert "the resource's expected values or its physical id changed" in reason
 
     def test_manually_reverted_resource_needs_no_write(self, gate: GateHarness) -> None:
         gate.drift()

@@ -108,7 +108,7 @@ def test_widened_rule_gets_its_declared_source_back(stack: Stack) -> None:
     group.widen()
     text = follow_alert(stack)
     assert group.list_rules() == [(5432, OWN)]
-    assert f'plan also reverts SecurityGroupIngress."tcp:5432:{OWN}"' in text
+    assert f'belong to the same edit: SecurityGroupIngress."tcp:5432:{OWN}"' in text
     assert HALF not in text
 
 

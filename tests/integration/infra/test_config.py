@@ -114,7 +114,7 @@ def test_stack_requires_only_name_region_and_source(write_config: ConfigWriter) 
         (SHOP + 'role_arn = "reader"\n', 5, "expected a role ARN"),
         (SHOP + 'resource_types = ["AWS::SQS::Queu"]\n', 5, "did you mean AWS::SQS::Queue"),
         (SHOP + 'resource_types = ["s3::bucket"]\n', 5, "did you mean AWS::S3::Bucket"),
-        ('[defaults]\nstate_bucket = "hub"\n' + SHOP + READER, 1, "state_bucket: not used with a role"),
+        ('[defaults]\nstate_bucket = "hub"\n' + SHOP + READER, 1, "state_bucket: not used with role_arn"),
         (SHOP + SHOP, 1, "stack Shop in eu-central-1 is listed twice"),
         (2 * (SHOP + READER), 1, "stack Shop in eu-central-1 of account 444455556666 is listed twice"),
         (ORGANIZATION + "revert = true\n", 1, "revert: needs revert_units"),

@@ -18,7 +18,7 @@ def test_explains_each_path(run: CliRunner) -> None:
     result = run("explain", "Shop", "Queue", "--verbose")
     assert result.status == 0
     lines = [line.strip() for line in result.out.partition("DECISIONS")[2].splitlines()]
-    assert any(line.startswith("VisibilityTimeout: drift. No rule") for line in lines)
+    assert any(line.startswith("VisibilityTimeout: drift. No comparison rule") for line in lines)
     assert "DelaySeconds: explained. A number, boolean or timestamp equals its string form." in result.out
     assert "[resources/services/sqs.py]" in result.out
 

@@ -28,7 +28,9 @@ def test_unreadable_property_is_listed_with_reason(captured: Any) -> None:
     declared = {"AutomaticBackupReplicationRetentionPeriod": 7}
     result = get_reasons("RDS::DBInstance", declared, {"DBInstanceIdentifier": "r"}, captured)
     assert result == {
-        ("AutomaticBackupReplicationRetentionPeriod",): "returned only in the backup's destination region"
+        ("AutomaticBackupReplicationRetentionPeriod",): (
+            "it is returned only in the backup's destination region"
+        )
     }
 
 

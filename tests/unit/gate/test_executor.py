@@ -190,11 +190,14 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
 @table(
     "case, reason",
     {
-        "edited again": (Case([STEP], [EDITED_STEP]), "changed since the plan: its live values changed"),
+        "edited again": (
+            Case([STEP], [EDITED_STEP]),
+            "changed since the plan: the resource's live values changed",
+        ),
         "new finding": (Case([STEP], [STEP], live={"DelaySeconds": 8}), "has a new finding"),
         "another undeclared value": (
             Case([REMOVAL], [make_removal(path="Tags.x")]),
-            "its undeclared values changed",
+            "the resource's undeclared values changed",
         ),
         "now refused": (Case([STEP], [make_refusal("Orders", kind="refused", reason="unsafe")]), "unsafe"),
         "deleted before a removal": (Case([REMOVAL], [make_refusal("Orders")]), "was deleted"),
@@ -208,7 +211,7 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
         ),
         "visible and masked values changed": (
             Case([STEP], [EDITED_STEP], has_requested_values=lambda _: False),
-            "its live values changed",
+            "the resource's live values changed",
         ),
         "same edit made again": (
             Case([STEP], [STEP], ended=EndedFindings(END_TIMES, False)),
@@ -216,7 +219,7 @@ def test_resource_with_its_expected_values_is_not_written(case: Case) -> None:
         ),
         "another edit after the end": (
             Case([STEP], [EDITED_STEP], ended=EndedFindings(END_TIMES, False)),
-            "its live values changed",
+            "the resource's live values changed",
         ),
         "request expired": (
             Case([STEP], [], ended=EndedFindings(END_TIMES, True)),

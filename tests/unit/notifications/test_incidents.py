@@ -228,6 +228,10 @@ CLOSURES: Final = {
     "stack deleted": (make_history(EXPOSED, destroyed_at=NOW), "the stack was deleted."),
     "no longer scanned": (make_history(EXPOSED), "cannot confirm a fix"),
     "scan works": (make_history(replace(FAILED, state=FindingState.RESOLVED)), "Stack A: the scan works"),
+    "failing stack deleted": (
+        make_history(replace(FAILED, state=FindingState.RESOLVED), destroyed_at=NOW),
+        "Stack A: the stack was deleted.",
+    ),
     "scan still fails": (make_history(FAILED), "cannot confirm a fix"),
     "outage": (make_history(make_problem(key=ID, ended_at=NOW)), "has cleared. Scans have resumed or"),
 }

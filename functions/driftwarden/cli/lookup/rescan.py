@@ -43,7 +43,7 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
         if problem:
             command = format_stack_command(session.deployment.name, "scan", stack)
             session.out.warn(
-                "the stack was not scanned again, so `status` will show your change only after the next "
+                "a new scan could not be confirmed, so `status` may show your change only after the next "
                 f"scan, or after `{command}`. {problem}"
             )
         return not problem

@@ -138,7 +138,10 @@ def _add_authors(
                     bucket, StackId.from_ref(state.ref, session.clients.account_id)
                 ).content
         except PublishError as error:
-            session.out.warn(f"the stored record of who made each edit could not be read. {error}")
+            session.out.warn(
+                "the stored record of who made each edit could not be read, so CloudTrail is searched "
+                f"instead. {error}"
+            )
         return AuthorFinder(
             state=state, events=open_events(), history=history, redact=session.redactor.sanitize_text
         )

@@ -187,7 +187,10 @@ def _describe_value(reviewed: _Reviewed) -> FindingView:
     details = reviewed.item.details
     tracked = reviewed.item.stored.tracked
     if tracked and reviewed.value.finding.is_masked:
-        note = f"This is the masked value that a scan found at {format_time(tracked.timeline.since)}."
+        note = (
+            f"This is the masked value that a scan found at {format_time(tracked.timeline.since)}. Check "
+            "that this time fits the edit that you want to accept."
+        )
         return replace(details, notes=[*details.notes, note])
     return details
 

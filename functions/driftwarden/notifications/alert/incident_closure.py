@@ -85,13 +85,13 @@ def _explain_member(member: IncidentMember, facts: Facts | None) -> str:
 
 def _describe_outcome(finding: TrackedFinding, history: FindingHistory) -> str:
     """Return a clause about why a finding no longer pages, or "" if its history does not show that."""
+    if history.destroyed_at:
+        return "the stack was deleted. Retained resources may still have drift"
     if not finding.is_open:
         reason = finding.end_reason or f"the finding is now {finding.state}"
         if is_live(finding):
             return f"{reason}. This is not a fix, and the value may still be live"
         return reason
-    if history.destroyed_at:
-        return "the stack was deleted. Retained resources may still have drift"
     if finding.level is SeverityLevel.CRITICAL or finding.is_scan_health:
         return ""
     return f"the finding is still open, but its severity is now {finding.level}"

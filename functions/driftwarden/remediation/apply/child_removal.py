@@ -92,7 +92,9 @@ class ChildRemover:
         collection = addition.collection
         child = addition.child
         if child is None or isinstance(collection.removal, str):
-            raise UpdateFailed("Driftwarden cannot remove it, so remove it manually")
+            raise UpdateFailed(
+                "Driftwarden cannot remove it. Check what uses it before you remove it manually"
+            )
         self.pause(0)  # Raises if the revert was interrupted.
         self._send(collection.removal, child)
         for delay in self.timeouts.verify_delays:

@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.findings import Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import Outcome, PropertyPath
@@ -49,7 +50,7 @@ def add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertRes
     """
     if not withheld:
         return result
-    return result.add_note(RevertStatus.UNRESOLVABLE, "; ".join(dict.fromkeys(withheld.values())))
+    return result.add_note(RevertStatus.UNRESOLVABLE, join_reasons(dict.fromkeys(withheld.values())))
 
 
 def add_blocked(

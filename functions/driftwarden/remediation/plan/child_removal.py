@@ -34,7 +34,10 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
     if reason or isinstance(removal, str):
         return RemovalMethod(cannot=reason)
     if addition.child is None:
-        return RemovalMethod(cannot="the added resource's definition could not be read. Remove it manually")
+        return RemovalMethod(
+            cannot="the added resource's definition could not be read, so Driftwarden cannot tell whether "
+            "removing it is safe. Check what uses it before you remove it manually"
+        )
 
     # The request templates take their parameters from `child`.
     update = UpdateContext(read.refresh(), sender=DryRunSender(), desired={}, live={}, drifted=frozenset())

@@ -61,7 +61,7 @@ class PartnerExclusion(StrEnum):
     DEPLOYED = "a stack update set the live value"
     UNKNOWN_ACCEPTANCES = "the accepted values could not be loaded, and that drift may have been accepted"
     MANAGED_POLICY = "a managed policy is attached again only if its own finding is requested"
-    NOT_REMOVED = "it was changed rather than removed, which may be a separate edit"
+    NOT_REMOVED = "it was changed rather than removed, so the two findings may come from unrelated edits"
     UNUSABLE_HISTORY = "the finding history, which shows who made each edit, could not be read"
     OTHER_PRINCIPAL = "the two edits may have been made by different principals"
     FOUND_APART = (

@@ -54,11 +54,11 @@ _REPLACES: Final = Safeguard(
     "the live value may replace a declared resource that is missing",
     SeverityLevel.HIGH,
     "the stack may be left with neither the live value nor the missing resource that it may have replaced. "
-    "Restore the declared resource first",
+    "Find out why the declared resource is missing, and restore it first unless it was removed on purpose",
 )
 _HAS_AUTOMATION_MARKER: Final = Safeguard(
     "toolMarker",
-    "the live value has a name or tag which suggests that other automation manages it",
+    "the live value contains text which suggests that other automation manages it",
     SeverityLevel.MEDIUM,
     "automation that may have added the value may fail or add the value again. Check what manages the value "
     "before you revert",

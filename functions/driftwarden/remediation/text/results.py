@@ -89,7 +89,7 @@ def render_follow_ups(results: Iterable[RevertResult]) -> Iterator[StyledLine]:
     """List the manual steps without which the revert has no effect, such as deploying an API, once each."""
     steps = sorted({step for result in results for step in result.follow_ups})
     if steps:
-        yield StyledLine("The revert is not in effect until you take these steps:", "warn")
+        yield StyledLine("Some reverted values are not in effect until you take these steps:", "warn")
     yield from (StyledLine(f"  - {escape_controls(step)}", "warn") for step in steps)
 
 

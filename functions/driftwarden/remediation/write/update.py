@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.errors import UpdateFailed, UpdateNotSupported, UpdateWithheld
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.keyed_lists import index_by
@@ -147,7 +148,7 @@ class UpdateContext(UpdateValues):
             stored=stored,
         )
         if patch.refused:
-            raise UpdateNotSupported("; ".join(dict.fromkeys(patch.refused.values())))
+            raise UpdateNotSupported(join_reasons(dict.fromkeys(patch.refused.values())))
         self.warnings += patch.warnings
         return patch.operations
 

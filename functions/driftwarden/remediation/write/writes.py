@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
 
+from driftwarden.core.advice import join_reasons
 from driftwarden.core.errors import UpdateFailed, UpdateInProgress
 from driftwarden.properties.canonical.policy import is_policy
 from driftwarden.remediation.write import list_updates
@@ -109,7 +110,7 @@ def _run_writes(update: UpdateContext) -> None:
     if len(sender.errors) == 1:
         raise sender.errors[0]
     if sender.errors:
-        raise UpdateFailed("; ".join(map(str, sender.errors)))
+        raise UpdateFailed(join_reasons(map(str, sender.errors)))
 
 
 class _WriteSender:

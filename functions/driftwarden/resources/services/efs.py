@@ -175,7 +175,8 @@ FILE_SYSTEM = ParentType(
             remove=Write("DeleteFileSystemPolicy", {"FileSystemId": "{id}"}),
             request_path="Policy",
             warn=RevertWarning(
-                "the file system has no policy, so any client that reaches a mount target has access",
+                "the revert deletes the file system policy, so any client that reaches a mount target gets "
+                "access",
                 becomes_empty,
             ),
             evidence=RECORDED,

@@ -214,7 +214,7 @@ KEY = ParentType(
             default=True,
             write=(_ENABLE, _DISABLE),
             warn=RevertWarning(
-                "the key is enabled, so it can be used again", becomes(True), restates=("E-KMS-OFF",)
+                "the revert enables the key, so it can be used again", becomes(True), restates=("E-KMS-OFF",)
             ),
             evidence=SCHEMA_DESCRIPTION,
         ),
@@ -271,8 +271,8 @@ ALIAS = ResourceType(
         "TargetKeyId": Prop(
             non_empty(),
             write=_ALIAS,
-            warn="the alias points to another key, but data already encrypted through the alias still needs "
-            "the current key",
+            warn="the revert points the alias to another key, but data already encrypted through the alias "
+            "still needs the current key",
         ),
     },
 )

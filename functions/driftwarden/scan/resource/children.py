@@ -197,7 +197,7 @@ class _CollectionScan:
                 log, f"listing {collection.name} of {found.read.record.logical_id} failed", error
             )
             found.failures[collection.name] = ReadError(
-                f"AWS returned an unexpected response ({summary}). Report a bug if this persists."
+                f"Driftwarden could not process AWS's response ({summary}). Report a bug if this persists."
             )
 
     def _list_unmatched(self) -> _Unmatched:

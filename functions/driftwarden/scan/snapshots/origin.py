@@ -58,7 +58,10 @@ class DeploySignal(Enum):
     CORRECT_BEFORE = Strength.PROOF, "The last scan before the stack update found no drift in this value"
     STACK_EVENT = Strength.PROOF, "A stack event shows that CloudFormation deployed this value"
     UNWANTED_RESOURCE = Strength.PROOF, "CloudFormation failed to create or to delete the resource"
-    EXPECTED_IS_PENDING = Strength.PROOF, "AWS is about to replace this value with the expected one"
+    EXPECTED_IS_PENDING = (
+        Strength.PROOF,
+        "A change to the expected value is pending in AWS, for example until the next maintenance window",
+    )
     IMPLIED_BY_TEMPLATE = Strength.PROOF, "The new template omits this value, which turns it off or resets it"
 
     PROPERTY_CHANGED = Strength.ASSUMPTION, "A stack update changed this property"
@@ -93,8 +96,8 @@ class DeploySignal(Enum):
     READ_LATE = (
         Strength.NONE,
         (
-            "The value has high severity, and could not be read for days after an upgrade, so it may be a "
-            "recent edit"
+            "A Driftwarden upgrade added this check, but scans could not read the value for days. Someone "
+            "may have edited it in that time, so a high-severity value is reported"
         ),
     )
     NONE = Strength.NONE, "No stack update can have set this value"

@@ -130,7 +130,7 @@ class TestScan:
         assert (scan_message("Shop1"), len(shops.receive_alerts())) == ("An alert was sent.", 1)
         assert scan_message("Shop1").startswith("No new alert was sent. The last alert was sent 20")
         del shops.account.get("Shop1", "Queue")["Policy"]
-        assert scan_message("Shop1") == "An alert was sent to say that the drift is gone."
+        assert scan_message("Shop1") == "An alert was sent to say that the finding has closed."
 
     @pytest.mark.parametrize("fault", ["corrupt", "outdated", "denied"])
     def test_unusable_history_does_not_read_as_no_alert(

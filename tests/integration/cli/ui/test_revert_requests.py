@@ -85,7 +85,7 @@ def test_changed_value_is_refused_without_a_scan(shop: MemoryDeployment, finding
     shop.edit_queue(VisibilityTimeout=77)
     refused = request_revert(finding)
     assert (refused.status, shop.gate.last_plan) == (409, {})
-    assert "Scan the stack, and review the new value" in refused.text
+    assert "Review the finding again after the next scan" in refused.text
     assert refused.get_fields("Request revert")["reason"] == ["undo"]
 
 

@@ -236,7 +236,9 @@ def test_requester_who_cannot_scan_is_refused_a_changed_value(queues: MemoryDepl
     review = select(edit_timeouts(queues))
     queues.fail_with(build_client_error("AccessDeniedException"), "Invoke")
     queues.edit_queue("News", VisibilityTimeout=77)
-    assert "Scan the stack, and review the new value" in review.press("Request revert", reason="undo").text
+    assert (
+        "Review the finding again after the next scan" in review.press("Request revert", reason="undo").text
+    )
     assert queues.gate.last_plan == {}
 
 

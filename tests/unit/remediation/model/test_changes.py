@@ -11,8 +11,8 @@ from tests.support.gate.plans import make_resource
 from tests.support.reverts.planning import expect_step, plan_subject
 from tests.support.tables import table
 
-LIVE = "its live values changed"
-EXPECTED = "its expected values or its physical id changed"
+LIVE = "the resource's live values changed"
+EXPECTED = "the resource's expected values or its physical id changed"
 UPDATE = "the revert would now write other values than the plan showed"
 RISK = "the revert of DelaySeconds has a risk that the plan did not show"
 DEPENDENT = {"path": "Scope", "from": "group", "to": "queue", "reason": "AWS requires it"}
@@ -104,7 +104,7 @@ STEP = build_step()
         "another undeclared path": (
             build_removal(),
             build_removal(path="Tags.x"),
-            "its undeclared values changed",
+            "the resource's undeclared values changed",
         ),
         "new finding": (STEP, build_step(liveHash="new", driftHashes=["own", "other", "new"]), LIVE),
         "finding with another value": (STEP, build_step(liveHash="new", driftHashes=["own", "new"]), LIVE),

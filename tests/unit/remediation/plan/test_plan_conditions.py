@@ -185,9 +185,16 @@ REMOVAL = Removal(Mock(), (), "warning")
             {},
             None,
             "",
-            "Driftwarden reports this addition but never removes it, because it holds data",
+            "Driftwarden reports this addition but never removes it, because the property holds data",
         ),
-        (REMOVAL, None, None, "", "the added resource's definition could not be read. Remove it manually"),
+        (
+            REMOVAL,
+            None,
+            None,
+            "",
+            "the added resource's definition could not be read, so Driftwarden cannot tell whether removing "
+            "it is safe. Check what uses it before you remove it manually",
+        ),
         (replace(REMOVAL, refuse=lambda _: "it is in use"), {}, None, "", "it is in use"),
         (REMOVAL, {}, Blocker(RefusalKind.REFUSED, "denied"), "", "denied"),
     ],

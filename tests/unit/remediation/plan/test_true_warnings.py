@@ -187,7 +187,7 @@ def test_keyword_that_starts_with_enabled_is_on() -> None:
         ),
         "declared warning explains it": (
             ("KMS::Key", "Enabled", True, False),
-            "the key is enabled, so it can be used again",
+            "the revert enables the key, so it can be used again",
         ),
     },
 )

@@ -33,7 +33,7 @@ Stubs = tuple[Requests, dict[str, Any]]
 
 POLICY_ARN = "arn:aws:iam::111122223333:policy/incident"
 DENIES = "the revert removes a block on access"
-MARKED = "the live value has a name or tag which suggests that other automation manages it"
+MARKED = "the live value contains text which suggests that other automation manages it"
 REPLACES = "the live value may replace a declared resource that is missing"
 SECRET = "Vb27kQe90sLm4431"
 ALLOW = {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "*"}

@@ -42,7 +42,7 @@ def get_advice(planned: ResourcePlan) -> str:
     texts = [refusal.reason for refusal in refusals]
     if step:
         texts += [*step.step.warnings, *(text for item in step.step.changes for text in item.warnings)]
-    return " ".join(text for text in texts if "the deployment " in text or not step)
+    return " ".join(text for text in texts if "the revert role may not be allowed" in text or not step)
 
 
 def test_writer_gets_a_response_without_sending_or_waiting(requests: tuple[Requests, Any]) -> None:

@@ -44,9 +44,7 @@ class InitOptions(ConnectionOptions):
     metavar="ADDRESS",
     help="Email address, HTTPS URL or SQS queue ARN for alerts; may be repeated.",
 )
-@click.option(
-    "--allow-reverts", is_flag=True, help="Allow Driftwarden to revert edits after a second person approves."
-)
+@click.option("--allow-reverts", is_flag=True, help="Allow Driftwarden to revert edits after an approval.")
 @click.option(
     "-o",
     "--output",

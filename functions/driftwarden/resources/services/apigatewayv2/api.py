@@ -77,8 +77,8 @@ API = ParentType(
             write=_API,
             unset=False,
             warn=RevertWarning(
-                "the default execute-api endpoint is enabled, so clients can call the API without a custom "
-                "domain",
+                "the revert enables the default execute-api endpoint, so clients can call the API without a "
+                "custom domain",
                 becomes(False),
             ),
         ),

@@ -205,7 +205,7 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.DefaultRootObject": Prop(initial_value="", evidence=RECORDED),
         "DistributionConfig.Enabled": Prop(
             warn=RevertWarning(
-                "the distribution is disabled, so viewers are no longer served", becomes(False)
+                "the revert disables the distribution, so viewers are no longer served", becomes(False)
             )
         ),
         "DistributionConfig.HttpVersion": Prop(

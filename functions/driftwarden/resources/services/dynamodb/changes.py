@@ -209,5 +209,5 @@ DELETION_PROTECTION: Final = Prop(
     warn=RevertWarning("deletion protection is disabled", becomes(False), restates=("D-DEL",)),
 )
 TTL_WARNING: Final = RevertWarning(
-    "TTL is enabled, so expired items are deleted", enables_ttl, restates=("D-TTL",)
+    "the revert enables TTL, so expired items are deleted", enables_ttl, restates=("D-TTL",)
 )

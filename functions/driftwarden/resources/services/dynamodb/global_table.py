@@ -126,8 +126,9 @@ GLOBAL_TABLE = ParentType(
             kind=KeyedList(("Region",)),
             write=_REPLICAS,
             refuse=RevertWarning(
-                "the revert would add or delete a replica, and a deleted replica loses its data. Add or "
-                "delete the replica manually",
+                "the revert would add or delete a replica, and a deleted replica loses its data. Add a "
+                "missing replica manually. Delete an extra replica only after you have checked that nothing "
+                "uses it",
                 replicas.changes_regions,
             ),
             evidence=TERRAFORM,

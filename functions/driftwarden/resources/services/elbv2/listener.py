@@ -130,7 +130,7 @@ LISTENER = ParentType(
         "Protocol": Prop(
             write=MODIFY_LISTENER,
             warn=RevertWarning(
-                "the listener stops using TLS, so its certificate and security policy are dropped",
+                "the listener will not use TLS, so any certificate and security policy are dropped",
                 becomes("HTTP", "TCP"),
             ),
             refuse=RevertWarning(

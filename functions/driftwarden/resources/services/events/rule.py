@@ -209,7 +209,8 @@ RULE = ResourceType(
             write=(_RULE, *_TOGGLES),
             unset=ABSENT,
             warn=RevertWarning(
-                "the EventBridge rule is enabled, so it invokes its targets again",
+                "the revert enables the EventBridge rule, so a rule that was paused invokes its targets "
+                "again",
                 lambda desired, _: desired != "DISABLED",
                 restates=("B-SCHED",),
             ),

@@ -183,7 +183,7 @@ EVENT_SOURCE_MAPPING = ResourceType(
             write=_EVENT_SOURCE_MAPPING,
             serialize=as_is,
             warn=RevertWarning(
-                "the mapping is enabled, so the backlog at the event source is processed",
+                "the revert enables the mapping, so the backlog at the event source is processed",
                 becomes(True),
                 restates=("B-SCHED",),
             ),
@@ -197,8 +197,8 @@ EVENT_SOURCE_MAPPING = ResourceType(
             unset={},
             warn=by_direction(
                 changed="events that do not match the expected filter are discarded permanently",
-                removed="the filter is removed, so the function also gets the events that are currently "
-                "filtered out",
+                removed="the revert removes the filter, so the function also gets the events that are "
+                "currently filtered out",
                 is_set=lambda criteria: mapping_or_empty(criteria).get("Filters"),
             ),
             never_defaulted=True,

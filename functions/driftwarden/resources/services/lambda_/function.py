@@ -366,7 +366,7 @@ FUNCTION = ParentType(
                     restates=("B-ZERO",),
                 ),
                 RevertWarning(
-                    "the reserved concurrency is no longer 0, so the function can be invoked again",
+                    "the reserved concurrency will no longer be 0, so the function can be invoked again",
                     lambda desired, live: live == 0 and desired != 0,
                 ),
             ),

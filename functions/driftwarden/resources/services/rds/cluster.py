@@ -269,7 +269,7 @@ DB_CLUSTER = ParentType(
             drop_empty_result(pick("MinCapacity", "MaxCapacity", "SecondsUntilAutoPause")),
             write=_MODIFY_IMMEDIATELY,
             refuse=RevertWarning("the Serverless v2 capacity range cannot be unset", becomes_empty),
-            warn="the capacity range changes, which may undo an intentional capacity change",
+            warn="the Serverless v2 scaling settings change, which may undo an intentional capacity change",
         ),
         "ServerlessV2ScalingConfiguration.SecondsUntilAutoPause": Prop(
             default=300, evidence="ServerlessV2ScalingConfiguration reference"
