@@ -22,7 +22,7 @@ COMMON_OPTIONS: Final = (
     "--source", "--state-bucket", "--state-prefix", "--stack-region", "--ignore-file", "--json",
 )  # fmt: skip
 """Described once, as `drift` describes them. A command with another description keeps its own row."""
-HEADER: Final = """# Command reference
+HEADER: Final = """# CLI reference
 
 <!-- Generated from the commands' help by `make schemas`. -->
 """

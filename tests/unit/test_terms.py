@@ -22,8 +22,10 @@ RETIRED: Final = {
     "revert role": r"writer role|(?<!-)\breverter\b",
     "hub account": r"deployment's account",
     "location": r"state source",
+    "manually": r"\bby hand\b",
+    "scanning outage": r"\blost watch\b",
     "stack update": r"\b(?:after|before|during|by) (?:an?|the) deployment\b"
-    r"|(?:failed|last|running) deployment"
+    r"|(?:failed|last|running) deployment|\ba deploy\b"
     r"|deployment (?:(?:is|was) running|(?:can |may )?(?:changes|deletes|overw|replace|update))",
 }
 """Patterns of retired words, by the term to use instead."""
@@ -31,6 +33,7 @@ PATTERN: Final = re.compile("|".join(RETIRED.values()), re.IGNORECASE)
 EXCEPTIONS: Final = (
     "no observed-capture baseline",  # cdkd documents this line.
     "Delete it when no deployment is running",  # Finding histories store this notice.
+    "Close open incidents by hand",  # A notice is deduplicated by this text.
     "serves its last deployment",  # API Gateway's term.
     "until a deployment replaces them",  # ECS's term.
 )

@@ -24,7 +24,9 @@ def parse_role(text: str) -> str:
     if not _ROLE.fullmatch(text):
         raise ValueError("expected the name or ARN of one IAM role")
     if text.rpartition("/")[2].startswith(IDENTITY_CENTER_PREFIX):
-        raise ValueError("people use this Identity Center role, so it is never confirmed as an author")
+        raise ValueError(
+            "people use this Identity Center role, so Driftwarden never attributes an edit solely to it"
+        )
     return text
 
 
