@@ -89,7 +89,10 @@ class ResourceAcceptance:
 
     @property
     def is_current(self) -> bool:
-        """Whether AWS still has the values in `updates`. If there are any, this reads the resource again."""
+        """Return whether AWS still has the live values in `updates`, so that cdkd's state may store them.
+
+        Reads the resource again, unless `updates` is empty.
+        """
         return not self.updates or self.replan().updates == self.updates
 
 
@@ -295,8 +298,9 @@ def _write_state(store: StackSource, plan: AcceptPlan, lock: StackLock, redactor
 def is_acceptable(finding: Finding, settings: ScanSettings) -> bool:
     """Return whether `--accept` applies to a finding.
 
-    It applies to the same findings as a revert (`is_requested`). Unless they are suppressed, it also applies
-    to added children and to changes from the snapshot, even if the options do not count them as drift.
+    It applies to the same findings as a revert (`is_requested`). It also applies to unsuppressed added child
+    resources and to unsuppressed changes that only the snapshot shows, even if the options do not count those
+    two kinds as drift.
     """
     is_unrecorded = finding.kind is Kind.ADDITION or finding.expected_from is ExpectedFrom.SNAPSHOT
     return is_requested(finding, settings) or (is_unrecorded and not finding.suppression)
@@ -336,7 +340,11 @@ def _plan_acceptance(result: ResourceScanResult, stack_scan: StackScanDetails) -
 def _apply_updates(
     original: Mapping[str, Any], records: Mapping[str, ResourceState], plan: AcceptPlan
 ) -> dict[str, Any]:
-    """Return cdkd's state with the accepted values, and without the "unsettled" flag on their properties."""
+    """Return a copy of cdkd's parsed state with the plan's accepted values written into it.
+
+    It also clears the "unsettled" flag, which cdkd sets on properties that a failed stack update may have
+    changed, where the accepted values cover those properties (`ResourceAcceptance.settled`).
+    """
     document = clear_unsettled(original, {item.logical_id: item.settled for item in plan.acceptances})
     for resource in plan.acceptances:
         update_baseline(document, resource.logical_id, records[resource.logical_id], resource.updates)

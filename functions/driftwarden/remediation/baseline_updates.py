@@ -75,10 +75,10 @@ def plan_update(
 def _locate_update(
     resource: ResourceScanResult, scanner: ResourceScanner, change: Difference
 ) -> BaselineUpdate:
-    """Return the baseline path to update and the live value to store there.
+    """Return where in cdkd's state to store an accepted difference, and the live value to store there.
 
-    A change can be inside a JSON string or below a missing key. The update then replaces the nearest ancestor
-    that the baseline can store.
+    The difference can be inside a list or a JSON string, or below a key that the state lacks. The update then
+    replaces the nearest enclosing value as a whole.
     """
     path = _find_storable_path(resource.record.baseline, change.path)
     if len(path) == len(change.path):
@@ -93,7 +93,11 @@ def _locate_update(
 
 
 def _find_storable_path(baseline: Mapping[str, Any], path: PropertyPath) -> PropertyPath:
-    """Return the longest prefix of `path` that the baseline can store, with the baseline's key casing."""
+    """Return the longest prefix of `path` that can be set as a key in the nested maps of `baseline`.
+
+    The prefix ends at the first value that is missing or is not a map, such as a list or a JSON string. Its
+    keys have the same casing as in `baseline`.
+    """
     keys = []
     value: Any = baseline
     for step in path:
@@ -177,7 +181,11 @@ def update_baseline(
 
 
 def _get_stored_value(record: ResourceState, update: BaselineUpdate) -> Any:
-    """Return the value for `state.json`, or ABSENT if only the acceptance should record it."""
+    """Return the JSON to write to cdkd's state for an accepted value, or ABSENT to store no value there.
+
+    Besides a removed value, ABSENT is returned for a value that would mislead cdkd, such as a property that
+    `cdkd drift` does not read and would report as removed. Only Driftwarden's acceptance then records it.
+    """
     parent = update.path[:-1]
     if get_value(record.baseline, parent) is ABSENT and get_value(record.properties, parent) is not ABSENT:
         return ABSENT  # A list of only this element would lack the declared ones.

@@ -36,7 +36,7 @@ RemovalClientFactory: TypeAlias = Callable[[ResourceState, Sequence[str], Sequen
 
 
 def select_removals(job: RevertJob, scanned: ResourceScanResult) -> list[Addition]:
-    """Return the added children to delete, in the order in which to delete them.
+    """Return the child resources to delete, such as a manually added subscription, in order of deletion.
 
     A child is returned only if the plan shows it as removable, the job selects it, and the new read
     (`scanned`) still finds it and does not suppress it.
@@ -88,7 +88,7 @@ class ChildRemover:
         return result
 
     def _remove(self, addition: Addition) -> bool:
-        """Send the removal and return whether the child then disappears from the listing."""
+        """Delete one added child resource, and return whether AWS stops listing it while this polls."""
         collection = addition.collection
         child = addition.child
         if child is None or isinstance(collection.removal, str):

@@ -43,7 +43,7 @@ def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None)
 
 
 def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | None) -> str:
-    """Explain why a new scan would plan these items differently, even if their live values are the same.
+    """Explain why approved items no longer match a new plan, although their live values may be the same.
 
     There are two such causes: the finding is now suppressed, or the check for other stacks that declare the
     value has failed this time.
@@ -85,7 +85,11 @@ def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | Non
 
 
 def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
-    """Return yes only if no finding contradicts the item, its old value is gone, and it was compared."""
+    """Return whether a new scan (`result`) confirms that one plan item was reverted.
+
+    No, if a finding shows that the planned value is not in place, or if AWS still has the drifted value.
+    Unknown, if the value could not be read or compared. Otherwise yes.
+    """
     path: PropertyPath = item.path_segments
     if result is None or result.live is None or result.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
@@ -132,7 +136,10 @@ def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) 
         return bool(live != after)
 
     def narrow(value: Any, outer: PropertyPath, inner: PropertyPath) -> Any:
-        """Return the part at the path `inner` of a value that is at the path `outer`."""
+        """Return the part of `value` at the path `inner`, given that `value` itself is at the path `outer`.
+
+        Both paths start at the resource. For example, `Tags` and `Tags.team` select one tag of all tags.
+        """
         root = replace_element(finding.resource_type, {}, outer, value)
         return get_element(finding.resource_type, root, inner)
 

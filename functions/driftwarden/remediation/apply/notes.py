@@ -44,7 +44,7 @@ def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyP
 
 
 def add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertResult:
-    """Return the result with the reasons in `withheld`, and with a status of at least UNRESOLVABLE.
+    """Return the result with a note on each property that was not sent, and at least UNRESOLVABLE.
 
     `withheld` maps each property that was not sent to its reason. If it is empty, the result is unchanged.
     """

@@ -106,7 +106,13 @@ class Replanner:
         return ApprovedWork(update=update, removed_paths=frozenset(removed_paths), children=children)
 
     def _plan_step(self) -> DesiredProperties:
-        """Return the live properties, with the expected value at each selected path that still differs."""
+        """Plan the job's changes again, and return the live properties with the expected values merged in.
+
+        Only the selected paths that still differ get their expected value.
+
+        Raises:
+            PlanNotApplicable: The new plan differs from the approved plan, or refuses an approved change.
+        """
         approved = self.job.step
         unchanged = DesiredProperties(values=dict(self.scanned.live or {}))
         if approved is None:

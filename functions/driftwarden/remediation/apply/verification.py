@@ -116,7 +116,10 @@ class WriteVerifier:
     def _iter_unchanged_values(
         self, after: Properties, drift_after: list[Difference]
     ) -> Iterator[Difference]:
-        """Yield the `from_snapshot` and `dependents` values that should have changed, but have not."""
+        """Yield the values that the write should have changed, but that the read `after` shows unchanged.
+
+        This checks `from_snapshot` and `dependents`, which a comparison with `baseline` can miss.
+        """
         for item in self.from_snapshot:
             if repr(self._get_element(self.before, item.path)) == repr(self._get_element(after, item.path)):
                 yield item
@@ -154,7 +157,10 @@ class WriteVerifier:
         return get_element(self.record.resource_type, properties, path)
 
     def _find_drift(self, live: Properties) -> list[Difference]:
-        """Return what a scan would report, without the values that other stacks declare."""
+        """Compare `live` with the expected values as a scan would, and return the unsuppressed differences.
+
+        Values that other stacks declare are suppressed, so they are left out.
+        """
         expected = ExpectedState(record=self.record, baseline=self.baseline)
         return [item for item in expected.compare(live, self.context) if not item.suppression]
 

@@ -133,7 +133,10 @@ class RevertWorker:
         )
 
     def _redact(self, result: RevertResult) -> RevertResult:
-        """Redact again, because a concurrent worker may have learned another secret."""
+        """Redact a result's reason and remaining findings once more, with all secrets that are known by now.
+
+        A thread that reverts another resource may have resolved a secret since they were first redacted.
+        """
         redactor = self.scanner.resolver.redactor
         remaining = [redact_again(finding, redactor) for finding in result.remaining]
         return replace(result, reason=redactor.redact_text(result.reason), remaining=tuple(remaining))

@@ -154,7 +154,11 @@ class PlanItem(ExtensibleModel):
 
     @property
     def rating(self) -> Severity:
-        """The severity of the edit that the item undoes. In plans up to 0.12.0, its reason may be empty."""
+        """The severity of the manual edit that this item undoes, with its rule and reason. Medium if unset.
+
+        The reason is left empty if it describes the revert instead of the edit, as it can in plans that
+        Driftwarden 0.12.0 or earlier stored (`rates_write`).
+        """
         level = self.severity or SeverityLevel.MEDIUM
         if self.rates_write:
             return Severity(level=level, rule=self.rule, reason="")
@@ -168,7 +172,11 @@ class PlanItem(ExtensibleModel):
 
     @property
     def mark(self) -> str:
-        """The label `REOPENS ACCESS` or `RESTARTS` if the revert may undo incident response, or else ""."""
+        """The item's warning label, `REOPENS ACCESS` or `RESTARTS`, or "" if it has none.
+
+        The label tells the approver that the revert may undo incident response, by allowing access that
+        someone blocked or by starting something that someone stopped.
+        """
         if self.reopens_access:
             return Mark.REOPENS_ACCESS.value
         if self.restarts:
@@ -191,7 +199,7 @@ class PlanItem(ExtensibleModel):
 
     @property
     def path_segments(self) -> RedactedPath:
-        """The redacted path, as its finding has it."""
+        """The item's redacted `path` text parsed into segments, which is the form of `Finding.path`."""
         return parse_printed_path(self.path)
 
     @property

@@ -81,7 +81,11 @@ class RevertJob:
         return [item for item in planned if item.path_segments in self.paths]
 
     def drop_items(self, paths: Collection[PropertyPath]) -> Self:
-        """Return the job without the items at these paths. `step` or `removal` is None if no item remains."""
+        """Return a copy of the job without the plan items at these paths.
+
+        The copy's `step` is None if it has no change left, and its `removal` is None if it has no removal
+        left.
+        """
         step = self.step
         removal = self.removal
         if step:

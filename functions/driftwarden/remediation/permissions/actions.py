@@ -29,9 +29,10 @@ ASSET_READS: Final = ("s3:GetObject", "s3:GetObjectVersion")
 
 
 def list_default_types() -> tuple[str, ...]:
-    """Return the resource types that have service API calls declared, for themselves or their children.
+    """Return the resource types that Driftwarden's IAM policies cover unless other types are configured.
 
-    IAM policies cover these types unless other types are configured.
+    These are the types for which Driftwarden declares calls to the service's own API: to read the resource,
+    to write it, or to list its child resources.
     """
     names = []
     for spec in list_types():
@@ -41,7 +42,10 @@ def list_default_types() -> tuple[str, ...]:
 
 
 def list_s3_properties(resource_type: str) -> list[str]:
-    """Return the properties of a type that locate a definition in S3. Reading it needs `ASSET_READS`."""
+    """Return the properties of a type that point to a definition stored in S3, such as a state machine's.
+
+    To compare such a definition, a scan needs the S3 permissions in `ASSET_READS`.
+    """
     spec = get_declaration(resource_type)
     if spec is None:
         return []
@@ -136,7 +140,10 @@ def _list_writes(spec: ResourceType) -> list[Write]:
 
 
 def _iter_specs(resource_types: Iterable[str]) -> Iterator[ResourceType]:
-    """Yield the declarations whose calls read or write these types."""
+    """Yield each `ResourceType` declaration that lists API calls for reading or writing these types.
+
+    For a type that is read through Cloud Control, that includes the generic `CLOUD_CONTROL_TYPE`.
+    """
     for name in resource_types:
         if spec := find_service_reader(name):
             yield spec

@@ -103,7 +103,11 @@ def _select_actions(prop: Prop, values: list[Any]) -> set[str]:
 
 
 def _uses_unchanged(name: str, written: Prop | None, unchanged: Prop) -> bool:
-    """Return whether writing the property `name` sends `unchanged` again, or encrypts with its KMS key."""
+    """Return whether writing the property `name` also needs the permissions of the property `unchanged`.
+
+    It does if the same request sends `unchanged` again, or if `unchanged` names the KMS key that encrypts
+    `name`. `written` is the declaration of `name`, if there is one.
+    """
     if name in unchanged.encrypts:
         return True
     resending = {write for write in unchanged.writes if isinstance(write, Write) and write.resends_unchanged}

@@ -119,7 +119,7 @@ def list_possible_access(update: UpdateContext) -> dict[str, Access]:
 
 
 def _find_role_arn(update: UpdateContext, name: str) -> str:
-    """Return the ARN of a role in the stack's account. If it cannot be read, assume that it has no path."""
+    """Look up the ARN of the IAM role `name`. If that fails, build the ARN with the default IAM path `/`."""
     iam = update.read_context.access.clients.retrying_client("iam")
     try:
         return str(iam.get_role(RoleName=name)["Role"]["Arn"])
@@ -128,7 +128,7 @@ def _find_role_arn(update: UpdateContext, name: str) -> str:
 
 
 def _iter_dependent_actions(update: UpdateContext) -> Iterator[DependentActions]:
-    """Return the update's dependent actions.
+    """Return the extra IAM actions that the values in the update need, such as `kms:Decrypt`.
 
     They apply to Cloud Control too, because its handlers send the same requests as the caller.
     """
@@ -152,7 +152,10 @@ def _find_indirect_roles(update: UpdateContext, name: str) -> set[str] | None:
 
 
 def _iter_cloud_control_properties(update: UpdateContext) -> Iterator[tuple[str, TypeSchema]]:
-    """Yield each property that a Cloud Control handler writes with the caller's credentials."""
+    """Yield the name of each property that the update writes through Cloud Control, with the type's schema.
+
+    Cloud Control's handler uses the caller's credentials, so the caller needs the handler's permissions.
+    """
     schema = get_schema(update.record.resource_type)
     if schema and any(request.action in CLOUD_CONTROL_WRITES for request in update.requests):
         yield from (
@@ -194,7 +197,10 @@ def _select_handler_writes(schema: TypeSchema, name: str) -> _HandlerWrites:
 
 
 def _select_service_actions(schema: TypeSchema, actions: tuple[str, ...]) -> list[str]:
-    """Return the actions of the type's own service. Those of other services serve optional features."""
+    """Return those of `actions` that belong to the type's own service, such as `sqs:` actions for a queue.
+
+    A schema also lists actions of other services, but only optional features need those.
+    """
     services = [action.partition(":")[0] for action in (*schema.read_actions, *schema.update_actions)]
     named = schema.name.split("::")[1].lower()
     # Prefer the service in the type's name, and then the one with the most actions.

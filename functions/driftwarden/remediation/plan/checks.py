@@ -62,7 +62,10 @@ class ResourceChecks:
         return self.only.names(self.result.record.logical_id, difference.printed_path)
 
     def find_missing_attachment(self) -> str:
-        """Return a refusal if this resource needs a deleted resource that is not selected too, or ""."""
+        """Return a refusal if recreating this resource needs another deleted resource that is not selected.
+
+        Returns "" if there is no such resource, or if this resource's type is never recreated.
+        """
         recreation = find_recreation(self.result.record.resource_type)
         if recreation is None:
             return ""
@@ -75,7 +78,11 @@ class ResourceChecks:
         return ""
 
     def find_undeployed_grant(self, difference: Difference) -> str:
-        """Return a refusal if a write may grant access that was imported but never deployed, or ""."""
+        """Return a refusal if the revert may grant access that the resource never had, or else "".
+
+        Importing a resource into a stack does not apply the template to it. So an imported resource's
+        template can declare access that was never deployed.
+        """
         return find_import_refusal(self.scanner, self.result.record, difference, self._may_grant)
 
     def _may_grant(self, difference: Difference) -> bool:
@@ -92,7 +99,8 @@ class ResourceChecks:
     def find_concern(self, write: ItemWrite, safeguards: Sequence[Safeguard]) -> Concern | None:
         """Return the most important reason to think that a write may do harm, or None.
 
-        Reopening access ranks first, and then a restart. `safeguards` are those already found for the write.
+        The approval gate makes a write with such a concern only if its finding's id is requested. Reopening
+        access ranks first, and then a restart. `safeguards` are those already found for the write.
         """
         concerns = [
             Concern(item.reason, Mark.REOPENS_ACCESS, warning=item.consequence, rules=item.restates)
@@ -107,7 +115,10 @@ class ResourceChecks:
         return min(concerns, key=lambda concern: concern.rank, default=None)
 
     def _iter_concerns(self, write: ItemWrite, difference: Difference) -> Iterator[Concern]:
-        """Yield the concerns about one of a write's changes."""
+        """Yield the reasons why writing one value may do harm, such as losing data or reopening access.
+
+        `difference` is the write's own change, or a change that AWS requires along with it.
+        """
         result = self.result
         if restores_masked_value(result, difference):
             yield _RESTORES_MASKED_VALUE

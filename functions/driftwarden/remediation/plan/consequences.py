@@ -34,9 +34,10 @@ from driftwarden.severity.risks import classify_update
 
 
 class Reason(NamedTuple):
-    """One statement in a write's warning.
+    """One statement in the warning that a plan shows for a write, such as that the write loses data.
 
-    `severity_rules` are the ids of the severity rules that say the same, by which duplicates are recognized.
+    `severity_rules` are the ids of the severity rules that describe the same consequence. They are used to
+    deduplicate statements that are worded differently.
     """
 
     text: str
@@ -50,11 +51,11 @@ class Reason(NamedTuple):
 
     @classmethod
     def from_concern(cls, concern: Concern) -> Reason:
-        """Convert a concern."""
+        """Convert a `Concern` (why a write may do harm) to a statement that has no severity."""
         return cls(concern.warning or concern.reason, severity_rules=concern.rules)
 
     def repeats(self, other: Reason) -> bool:
-        """Return whether both describe the same consequence."""
+        """Return whether `other` duplicates this statement: the two share their text or a severity rule."""
         return self.text == other.text or not set(self.severity_rules).isdisjoint(other.severity_rules)
 
 

@@ -47,7 +47,7 @@ Source: the CloudWatch Logs, CloudTrail and Config user guides.
 
 @dataclass(frozen=True, slots=True)
 class _Trial:
-    """The live properties with some corrections applied, and the dry run that writes them."""
+    """One attempt to remove undeclared values: the resulting properties, and the dry run of writing them."""
 
     desired: DesiredProperties
     run: DryRun
@@ -192,7 +192,7 @@ class CorrectionPlanner:
         return find_held_data(self.record, str(change.path[0]), change.live, desired.values, self.live)
 
     def _get_live_parent(self, path: PropertyPath) -> Mapping[str, Any]:
-        """Return the live object that contains `path`, or {} if the parent is a list."""
+        """Return the live map that contains the value at `path`, or {} if its parent is not a map."""
         parent = get_nested_value(self.live, path[:-1])
         if isinstance(parent, Mapping):
             return parent

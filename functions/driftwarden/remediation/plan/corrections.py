@@ -19,7 +19,10 @@ from driftwarden.remediation.write.desired import DesiredProperties
 
 @dataclass(frozen=True, slots=True)
 class ValueRemoval:
-    """Removes elements from a list or map, or any other value entirely."""
+    """A change to a resource's properties that takes away the undeclared value `removed` at `path`.
+
+    A list or map loses only the elements in `removed`. Any other value is removed entirely.
+    """
 
     path: PropertyPath
     removed: Any
@@ -64,7 +67,10 @@ class ValueReplacement:
 def apply_corrections(
     desired: DesiredProperties, corrections: Sequence[ValueRemoval | ValueReplacement]
 ) -> DesiredProperties:
-    """Return a copy of `desired` with the corrections applied, and their properties marked as drifted."""
+    """Return a copy of `desired` in which undeclared values are removed or reset, as `corrections` say.
+
+    The affected top-level properties are added to `drifted`, so that the update writes them.
+    """
     values: Properties = desired.values
     for correction in corrections:
         values = correction.apply(values)

@@ -35,7 +35,7 @@ def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> 
 
     @cache
     def list_parts(name: str) -> set[str]:
-        """Return a resource and, for an IAM policy, the principals that have it."""
+        """Return the logical id `name` and, for an IAM policy, the ids of its roles, users and groups."""
         record = records[name]
         if DOCUMENT not in record.properties:
             return {name}
@@ -44,7 +44,10 @@ def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> 
 
     @cache
     def list_named(name: str) -> set[str]:
-        """Return a resource's parts, and what their declared or drifted values name."""
+        """Return the logical ids in `list_parts(name)`, and of all resources that their values refer to.
+
+        Both declared values and drifted live values count.
+        """
         named = set(list_parts(name))
         for part in list_parts(name):
             record = records[part]

@@ -104,7 +104,7 @@ class Partner:
 
     @property
     def reason(self) -> str:
-        """Why it is not written, as a clause that follows "because"."""
+        """Why `finding` is not reverted together with `requested`, as a clause that follows "because"."""
         if self.guard:
             return f"{self.exclusion} ({self.guard})"
         return str(self.exclusion or PartnerExclusion.NOT_WRITABLE)
@@ -224,7 +224,11 @@ def _exclude_by_history(partners: Sequence[Partner], load_history: HistoryLoader
 
 
 def _iter_partners(requested: Sequence[Finding], scan: StackScanDetails) -> Iterator[Partner]:
-    """Yield the partners that are not requested themselves, including the suppressed ones."""
+    """Yield the unrequested findings that may belong to the same edit as a requested finding.
+
+    Either the two values only work together, or the requested finding's value may have replaced the other's.
+    Suppressed findings are included.
+    """
     ids = {finding.id for finding in requested}
     others = [finding for finding in scan.report.findings if finding.id not in ids]
     restorable = [finding for finding in others if finding.expected is not ABSENT or not finding.path]
@@ -243,7 +247,10 @@ def _iter_partners(requested: Sequence[Finding], scan: StackScanDetails) -> Iter
 
 
 def _build_item(finding: Finding, scan: StackScanDetails) -> PlannedChange:
-    """Return the write that undoes a finding. It is only compared, and never shown."""
+    """Build a minimal plan item that would undo a finding, as input for `find_required_put_backs`.
+
+    The item is never shown or applied.
+    """
     record = scan.state.records.get(finding.logical_id)
     if record and not finding.path:
         return PlannedChange.model_validate({"path": "", "to": record.properties})
@@ -251,7 +258,10 @@ def _build_item(finding: Finding, scan: StackScanDetails) -> PlannedChange:
 
 
 def _is_other_setting(requested: Finding, other: Finding) -> bool:
-    """Return whether two findings merely share a top-level property, as two variables of a function do."""
+    """Return whether two findings are separate settings within one top-level property of a resource.
+
+    An example is two environment variables of a function. One is then not taken to replace the other.
+    """
     if (requested.logical_id, requested.path[:1]) != (other.logical_id, other.path[:1]):
         return False
     return requested.path[:-1] != other.path[:-1] or isinstance(other.live, str | int | float)
@@ -368,7 +378,11 @@ def _check_times(own: TrackedFinding, requested: TrackedFinding) -> PartnerExclu
 def _check_writes(
     request: CompletedRequest, scan: StackScanDetails, create_plan: Planner
 ) -> CompletedRequest:
-    """Exclude the related findings that a trial plan refuses, or that need a review of their own."""
+    """Plan the request as a trial, and exclude the added findings that should not be reverted unasked.
+
+    A finding that was added as part of the same edit is excluded if the trial refuses it, or shows that it
+    needs a review of its own (see `_check_write`). The trial is repeated until nothing more is excluded.
+    """
     if not request.added:
         return request
 
@@ -386,7 +400,12 @@ def _check_writes(
 
 
 def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
-    """Return the partner, with an `exclusion` if the trial plan refuses its write or calls for caution."""
+    """Return `partner`, with an `exclusion` if its finding should not be added to the revert request.
+
+    It is excluded if the trial plan does not revert the finding, or does not revert the requested finding.
+    It is also excluded if its item has a safeguard or concern. That does not apply to restoring a rule that
+    was only widened (`is_widened`), or to a coupled value whose only concern is that its effect is unknown.
+    """
     if partner.exclusion:
         return partner
     item = trial.find_item(partner.finding)

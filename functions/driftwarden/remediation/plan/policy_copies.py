@@ -76,7 +76,11 @@ def find_copy_refusal(
 
 
 def _get_kept_values(result: ResourceScanResult, target: str, selected: Sequence[Difference]) -> Any:
-    """Return the live properties of a copy, with None for each value that a revert replaces completely."""
+    """Return what a revert would keep of the inline policy on the role, user or group `target`.
+
+    That is the policy's live properties there, with None for each value that the revert replaces completely.
+    Two targets can be sent the same document only if they keep the same values.
+    """
     values = result.copies[target].live
     for item in selected:
         if item.target == target and _is_known(item.expected):
@@ -85,7 +89,11 @@ def _get_kept_values(result: ResourceScanResult, target: str, selected: Sequence
 
 
 def _find_intact_document(result: ResourceScanResult) -> Any:
-    """Return a copy without differences, or else the expected document if it is known, or else ABSENT."""
+    """Return an unedited document of an inline policy, to give to a role, user or group that lost the policy.
+
+    It is taken from a principal whose copy of the policy has not drifted, or else from the expected values.
+    Returns ABSENT if neither is available.
+    """
     edited = {item.target for item in result.differences}
     for target, scanned in result.copies.items():
         if target not in edited and scanned.live:

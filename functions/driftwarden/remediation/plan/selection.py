@@ -21,7 +21,10 @@ from driftwarden.scan.stack import StackScanDetails
 
 
 def select_paths(scan: StackScanDetails, only: ResourceSelector) -> StackScanDetails:
-    """Suppress the differences that are not selected, as `--only` does. The report stays as it is."""
+    """Return a copy of the scan in which the differences that `only` does not select are suppressed.
+
+    A plan then skips them, as with `--only`. Only `results` and `settings` change, and `report` does not.
+    """
     results = []
     for result in scan.results:
         differences = tuple(apply_selection(only, result.record.logical_id, d) for d in result.differences)

@@ -28,7 +28,7 @@ from driftwarden.resources.writability import differs_at
 
 
 def list_warnings(record: ResourceState, desired: DesiredProperties, live: Properties) -> list[UpdateWarning]:
-    """Return a warning for each side effect of an update.
+    """Return the warnings that the resource type declares for the property changes of an update.
 
     Args:
         record: The resource's state.
@@ -69,7 +69,10 @@ def list_replacement_warnings(write: ItemWrite) -> list[UpdateWarning]:
 
 
 def list_effects(record: ResourceState, desired: DesiredProperties, live: Properties) -> tuple[str, ...]:
-    """Return the consequences of this update that need no warning."""
+    """Return the minor side effects that the resource type declares for an update's property changes.
+
+    A plan shows them as plain sentences, and not as warnings.
+    """
     effects = (change.select(change.prop.effect) for change in _iter_changes(record, desired, live))
     return tuple(dict.fromkeys(effect.text for effect in effects if effect))
 

@@ -91,10 +91,11 @@ def _iter_own_origins(record: ResourceState, write: Difference) -> Iterator[_Ori
 def _iter_attribute_origins(
     scanner: ResourceScanner, record: ResourceState, write: Difference
 ) -> Iterator[_Origin]:
-    """Yield the properties of possibly imported resources from which the write takes a value.
+    """Yield (resource, path) for each property of a possibly imported resource whose value the write copies.
 
-    `Fn::GetAtt` can resolve to what another resource declares but does not have, such as a `CidrBlock`. A
-    value that its physical id or a live read confirms needs no further check.
+    `Fn::GetAtt` can resolve to a value that an imported resource declares but never had, such as a
+    `CidrBlock`, so the caller must check that the value was deployed. A value is skipped if that resource's
+    physical id or a live read confirms it.
     """
     added = {*iter_strings(write.expected)} - {*iter_strings(write.live)}
     records = scanner.state.records
@@ -148,7 +149,10 @@ def _shows_value(version: Any, path: PropertyPath) -> TypeGuard[Properties]:
 def _is_changed(
     scanner: ResourceScanner, record: ResourceState, path: PropertyPath, before: Properties, after: Properties
 ) -> bool:
-    """Return whether the value at a path differs in more than its description or its spelling."""
+    """Return whether the value at `path` differs in meaning between `before` and `after`.
+
+    A changed description does not count. Nor does another notation that a scan treats as the same value.
+    """
     old = _clear_description(get_element(record.resource_type, before, path))
     new = _clear_description(get_element(record.resource_type, after, path))
     if old == new or ABSENT in (old, new):

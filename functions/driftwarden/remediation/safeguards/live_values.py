@@ -107,7 +107,10 @@ class LiveValueChecker:
             yield _HAS_AUTOMATION_MARKER
 
     def _check_declared_warning(self, difference: Difference) -> Iterator[Safeguard]:
-        """Yield the safeguard that the resource type declares for this change of the property."""
+        """Yield a safeguard if the resource type declares that this change of the property is dangerous.
+
+        The change is then reverted only if the user selects it by its own path.
+        """
         resource_type = self._result.record.resource_type
         live = self._result.live or {}
         name = str(difference.path[0])
@@ -137,7 +140,10 @@ class LiveValueChecker:
             yield Safeguard("child", reason, SeverityLevel.HIGH, collection.removal.warning)
 
     def _has_missing_child(self, read: ChildReadContext, collection: ChildCollection) -> bool:
-        """Return whether AWS lacks a child that this stack or another one declares."""
+        """Return whether `collection` lacks a child resource that this stack or another one declares.
+
+        An added child, such as a subscription, may then be the replacement of the missing child.
+        """
         if collection not in self._missing_child_cache:
             context = self._scanner.context
             listed = read.list_children(collection)
@@ -191,17 +197,24 @@ class LiveValueChecker:
             yield replace(_REPLACES, consequence=consequence)
 
     def _is_other_element(self, sibling: ResourceState, path: PropertyPath) -> bool:
-        """Return whether a sibling resource still exists in AWS, as a list element that is not at `path`."""
+        """Return whether `sibling` still exists in AWS as a list element other than the element at `path`.
+
+        `sibling` is a resource that declares one element, such as an `AWS::EC2::SecurityGroupIngress`. If it
+        exists elsewhere in the list, removing the element at `path` does not delete it.
+        """
         element = locate_in_parent(sibling.resource_type, self._deletions.read_live(sibling) or {})
         return element is not None and element.path != path
 
     def _is_put_back(self, sibling: ResourceState) -> bool:
-        """Return whether this revert also recreates a deleted resource, which happens before any removal."""
+        """Return whether `sibling` was deleted and this revert recreates it, before it removes anything."""
         name = sibling.logical_id
         return self._only.names(name, ()) and can_recreate(sibling) and self._deletions.is_deleted(name)
 
     def _has_deleted_attachment(self, prop: PropertyContext) -> bool:
-        """Return whether a resource that adds to this one's lists, such as a role's policy, stays deleted."""
+        """Return whether a resource attached to this one was deleted, and this revert does not recreate it.
+
+        An example is a role's `AWS::IAM::Policy`. An extra element of the list `prop` may be its replacement.
+        """
         record = self._result.record
         # An inline policy can replace a managed one, and the reverse, so check all such lists.
         for shared_list in (prop, *list_shared_lists(record)):

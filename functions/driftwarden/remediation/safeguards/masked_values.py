@@ -33,7 +33,10 @@ def loses_masked_value(result: ResourceScanResult, difference: Difference, writt
 
 
 def restores_masked_value(result: ResourceScanResult, difference: Difference) -> bool:
-    """Return whether the revert writes a secret that the live value lacks, such as a rotated password."""
+    """Return whether the revert writes a secret that the live value does not have.
+
+    For example, a password was rotated manually, and the revert would bring back the old password.
+    """
     shown = {*iter_strings(result.redact(difference).expected)}
     new = {*iter_strings(difference.expected)} - {*shown, *iter_strings(difference.live), *difference.path}
     return bool(new) and any(MASK in text or REFERENCE_PATTERN.search(text) for text in shown)

@@ -35,5 +35,5 @@ class Safeguard:
 
     @property
     def is_note(self) -> bool:
-        """Whether it only adds a note to the plan, and does not keep the value out of any revert."""
+        """Whether this safeguard only notes a side effect in the plan. The value is reverted as usual."""
         return not self.reason

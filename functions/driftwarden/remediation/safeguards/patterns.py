@@ -59,12 +59,18 @@ def _has_counterpart(statement: Mapping[str, Any], others: list[Mapping[str, Any
 
 
 def loses_blocking_field(name: str, live: Any, expected: Any) -> bool:
-    """Return whether fewer fields block access after the revert, as when a permissions boundary goes."""
+    """Return whether reverting the property `name` reduces the number of settings that block access.
+
+    Examples are a permissions boundary, a WAF block action and a network ACL's deny rule.
+    """
     return _count_fields(_DENIAL, name, expected) < _count_fields(_DENIAL, name, live)
 
 
 def gains_blocking_field(name: str, live: Any, expected: Any) -> bool:
-    """Return whether more fields block access after the revert."""
+    """Return whether reverting the property `name` increases the number of settings that block access.
+
+    Examples are a permissions boundary, a WAF block action and a network ACL's deny rule.
+    """
     return _count_fields(_DENIAL, name, expected) > _count_fields(_DENIAL, name, live)
 
 
@@ -78,7 +84,10 @@ def _count_fields(pattern: re.Pattern[str], name: str, value: Any) -> int:
 
 
 def _iter_fields(value: Any, name: str) -> Iterator[str]:
-    """Yield `path=value` for each leaf, without list indexes."""
+    """Flatten the property `name` into one `dotted.path=value` text per leaf, to match with patterns.
+
+    List indexes are left out of the paths.
+    """
     if isinstance(value, Mapping) and value:
         for key, item in value.items():
             yield from _iter_fields(item, f"{name}.{key}")

@@ -98,7 +98,7 @@ def _find_missing_writes(
 def _find_autoscaled(
     record: ResourceState, desired: DesiredProperties, live: Properties, context: ComparisonContext
 ) -> dict[str, Blocker]:
-    """Find the properties in which a revert would undo scaling."""
+    """Return a refusal, by name, for each property whose revert would overwrite an autoscaled value."""
     blockers = {}
     for pattern in get_autoscaled_paths(record, context):
         is_scaled = partial(is_element_scaled, record, context, pattern)
@@ -114,7 +114,10 @@ def _find_autoscaled(
 def _find_coupled(
     spec: ResourceType, refused: Mapping[str, Blocker], drifted: frozenset[str]
 ) -> dict[str, Blocker]:
-    """Find properties that must be sent in the same request as a blocked one."""
+    """Return a refusal, by name, for each drifted property that shares an API request with a refused one.
+
+    Such a request sends all its properties together, so it cannot revert only some of them.
+    """
     blockers: dict[str, Blocker] = {}
     for write in spec.writes:
         if not _is_one_request(write):
@@ -129,7 +132,10 @@ def _find_coupled(
 
 
 def _is_one_request(write: AnyWrite) -> bool:
-    """Return whether a write's properties are inseparable. Custom writes are assumed to be."""
+    """Return whether a write always sends its properties together, so that none can be left out.
+
+    A custom write is assumed to, unless it can write any property, as a Cloud Control patch can.
+    """
     if isinstance(write, CustomWrite):
         return not write.writes_all_properties
     return isinstance(write, Write) and (write.resends_unchanged or write.finalize_request is not None)

@@ -23,9 +23,10 @@ _Items: TypeAlias = Iterable[tuple[str, PlanItem]]
 
 
 class PutBackTracker:
-    """Tracks which put-backs (items that restore a missing value) failed, and which removals that blocks.
+    """Keeps a revert from removing an added value when the value that it may have replaced was not restored.
 
-    A put-back that the plan refused counts as failed from the start.
+    For example, a role keeps its added policy if its deleted policy could not be recreated. A plan item that
+    restores a missing value is called a put-back. A put-back that the plan refused counts as failed.
 
     Attributes:
         dependencies: For each removal, the put-backs that must succeed first.

@@ -40,7 +40,7 @@ _AWS_ALLOW_POLICY: Final = re.compile(r"arn:[^:]+:iam::aws:policy/(?!.*(?:Deny|Q
 
 @dataclass(frozen=True)
 class _Change:
-    """A plan item with its resource. The path is empty if the whole resource is put back."""
+    """A plan item's path and values, with its resource. The path is empty if the resource is recreated."""
 
     record: ResourceState
     path: PropertyPath
@@ -59,12 +59,18 @@ class _Change:
 
     @cached_property
     def restored_effects(self) -> set[str]:
-        """The policy effects, `Allow` or `Deny`, that it brings back. A removal has none."""
+        """The policy effects, `Allow` or `Deny`, of what this change restores. Empty if it only removes.
+
+        A restored value whose effect is unknown counts as both `Allow` and `Deny`.
+        """
         return _list_extra_effects(self.target, self.live)
 
     @cached_property
     def affects_other_resource(self) -> bool:
-        """Whether it changes what the resource gives to another resource, as a policy's statements do."""
+        """Whether this change alters what its resource contributes to another resource.
+
+        For example, changing a policy's statements or its `Roles` alters the permissions of a role.
+        """
         declaration = get_declaration(self.record.resource_type)
         if declaration and self.property_name in declaration.located_by:
             return True  # These are its targets, such as the `Roles` of an inline policy.
@@ -103,7 +109,10 @@ def find_required_put_backs(
 
 
 def _find_replaced(context: ComparisonContext, removal: _Change, changes: list[_Change]) -> list[ItemKey]:
-    """Return the put-backs of the values that the removed value may have replaced."""
+    """Return the items among `changes` that restore a value which the removed value may have replaced.
+
+    For example, removing a role's added policy yields the item that restores the role's deleted policy.
+    """
     removed_effects = _list_extra_effects(removal.live, removal.target)
     put_backs = [change for change in changes if change.restored_effects & removed_effects]
     if not put_backs:
@@ -119,7 +128,10 @@ def _find_replaced(context: ComparisonContext, removal: _Change, changes: list[_
 
 
 def _restores_element(context: ComparisonContext, put_back: _Change, group: _ListGroup) -> bool:
-    """Return whether a put-back adds to the lists, directly or through a resource such as a policy."""
+    """Return whether the restoring item `put_back` adds an element to one of the lists in `group`.
+
+    It can write the list itself, or restore another resource that adds to it, such as a role's policy.
+    """
     if put_back.record is group.owner:
         return put_back.property_name in group.names
     return put_back.affects_other_resource and _supplies_element(context, put_back.record, group)
@@ -158,7 +170,10 @@ def _supplies_element(context: ComparisonContext, sibling: ResourceState, group:
 
 
 def _names_removed_child(put_back: _Change, removal: _Change) -> bool:
-    """Return whether a live value names the removed child, as a route names an added authorizer."""
+    """Return whether the live value that `put_back` overwrites refers to the child that `removal` deletes.
+
+    For example, a route was pointed at an added authorizer. The route must be reverted first.
+    """
     if len(removal.path) <= 1:
         return False
     child_id = str(removal.path[1])  # A child's path is its collection and its id.
@@ -188,7 +203,10 @@ def list_alternatives(record: ResourceState, name: str) -> tuple[str, ...]:
 
 
 def list_suppliers(context: ComparisonContext, record: ResourceState, names: tuple[str, ...]) -> set[str]:
-    """Return the logical ids of the resources that add to these lists, as a policy does to its role's."""
+    """Return the logical ids of the resources that add elements to the list properties `names` of `record`.
+
+    For example, an `AWS::IAM::Policy` adds an element to a role's `Policies`.
+    """
     group = _ListGroup(record, names)
     return {name for name, sibling in context.siblings.items() if _supplies_element(context, sibling, group)}
 
@@ -201,7 +219,10 @@ def _list_groups(record: ResourceState) -> list[_ListGroup]:
 
 
 def _list_extra_effects(value: Any, other: Any) -> set[str]:
-    """Return the policy effects of what `value` has and `other` lacks. An unknown effect counts as both."""
+    """Return the policy effects (`Allow`, `Deny`) of the content that is in `value` but not in `other`.
+
+    Content whose effect is unknown, such as the ARN of a customer managed policy, yields both effects.
+    """
     if statements := extract_statements(value):
         return {str(item.get("Effect")) for item in find_uncovered(statements, extract_statements(other))}
     if value is ABSENT or (isinstance(value, list) and all(item in list_or_empty(other) for item in value)):

@@ -112,7 +112,10 @@ class SafeguardFinder:
         return next(self._live_values.iter_safeguards(difference), None)
 
     def list_all(self, write: ItemWrite) -> list[Safeguard]:
-        """Return the safeguards against a write, with those against its dependent changes."""
+        """Return the reasons to skip a write unless the user selects it by its own path.
+
+        They cover the written value, and the other values that AWS requires to change along with it.
+        """
         found = [safeguard for change in write.changes for safeguard in self._list_for_value(change)]
         if note := self._custom_resources.describe(self._result.record):
             consequence = (
@@ -142,7 +145,10 @@ class SafeguardFinder:
         return tuple(sorted({item.kind for item in found}))
 
     def _list_for_value(self, difference: Difference) -> list[Safeguard]:
-        """Return the result of `find`, and the safeguards against writing `difference.expected`."""
+        """Return the safeguards for one value: against losing its live value, and against writing `expected`.
+
+        Of the reasons that `find` considers for keeping the live value, only the most important is included.
+        """
         found = []
         # While another stack is being deployed, the revert keeps even a selected value.
         if difference.is_owner_unknown:
@@ -161,7 +167,7 @@ class SafeguardFinder:
         return found
 
     def _undoes_accepted_change(self, difference: Difference) -> bool:
-        """Return whether the path was accepted with another value than the one that the revert writes."""
+        """Return whether someone accepted another value at this path than the revert writes."""
         return any(
             overlaps(difference.printed_path or difference.path, [item.path])
             and unwrap_pair(item.value) != unwrap_pair(difference.expected)
@@ -169,7 +175,11 @@ class SafeguardFinder:
         )
 
     def _writes_damaged_text(self, difference: Difference) -> bool:
-        """Return whether the revert would write a `?` that may stand for a non-ASCII character."""
+        """Return whether the revert would write a `?` that may stand for a non-ASCII character.
+
+        CloudFormation can return a template with `?` in place of such characters. Writing that text would
+        corrupt the value.
+        """
         baseline = self._result.resolved_baseline
         if not (baseline and self._result.record.has_lossy_text):
             return False
@@ -195,7 +205,11 @@ def _build_initial_safeguard(difference: Difference) -> Safeguard:
 
 
 def _is_detached(difference: Difference) -> bool:
-    """Return whether an attachment is gone from all its targets, or a policy from one of them."""
+    """Return whether a difference means that something was detached or deleted, and not just edited.
+
+    That is the case if the whole resource is gone, a top-level list such as `Roles` has become shorter, or
+    the live policy is empty.
+    """
     expected = difference.expected
     live = difference.live
     lost_target = isinstance(expected, list) and isinstance(live, list) and len(live) < len(expected)

@@ -46,7 +46,11 @@ def is_initial(difference: Difference) -> bool:
 
 
 def is_from_snapshot(result: ResourceScanResult, difference: Difference) -> bool:
-    """Return whether only the snapshot, which is untrusted, says what to write to undo a difference."""
+    """Return whether the value that a revert would write is known only from the snapshot.
+
+    The snapshot holds the values that an earlier scan read. It is untrusted, because a compromised scanner
+    could have forged it. The result is False if a comparison without the snapshot calls for the same write.
+    """
     if result.without_snapshot is None:
         return False  # The scan used no snapshot.
 
@@ -154,7 +158,11 @@ def _is_tolerated(difference: Difference) -> bool:
 
 
 def _resolve_template(scanned: ResourceState, scanner: ResourceScanner, name: str) -> ResourceState:
-    """Return a record with what the template declares or implies, and any stack tags in `name`."""
+    """Return a copy of the resource's state whose properties are the template's, with references resolved.
+
+    Values that the template only implies are included. So are the stack's tags, if the property `name` holds
+    the resource's tags. Values that cdkd read back from AWS are left out.
+    """
     is_tags = get_root_context(scanned.resource_type).get_child(name).is_resource_tags
     stack_tags = [(name, key) for key in scanned.stack_tags if is_tags]
     # The scanned record adds what the template implies to the stored one.

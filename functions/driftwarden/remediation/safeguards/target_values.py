@@ -40,7 +40,11 @@ def choose_target(result: ResourceScanResult, scanner: ResourceScanner, item: Di
 
 
 def _make_revertible(result: ResourceScanResult, scanner: ResourceScanner, item: Difference) -> Difference:
-    """Return a change that only the snapshot shows as revertible, or unchanged if it may not be undone."""
+    """Return a copy of `item` with `revertible` set, if its earlier value may be restored from the snapshot.
+
+    `item` is a change that only the snapshot shows. It is returned unchanged if it may not be restored, for
+    example because its earlier value is not trusted, or other resources declare a part of the value.
+    """
     if not result.may_restore(item):
         return item
     resource_type = result.record.resource_type

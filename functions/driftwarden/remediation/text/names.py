@@ -17,22 +17,22 @@ _MAX_NAMES: Final = 8
 
 
 def summarize_names(names: Sequence[str]) -> str:
-    """Shorten a list for a prompt: `Role:Policies.debug, Orders:Tags.team, and 3 more`."""
+    """Join names with commas, and cut a long list: `Role:Policies.debug, Orders:Tags.team, and 3 more`."""
     return ", ".join(truncate_list(names, _MAX_NAMES))
 
 
 def format_stack(ref: StackRef) -> str:
-    """Return `MyStack (eu-west-1)` with control characters escaped."""
+    """Format a stack's name and region as `MyStack (eu-west-1)`, with control characters escaped."""
     return f"{escape_controls(ref.name)} ({escape_controls(ref.region)})"
 
 
 def format_resource(logical_id: str, resource_type: str) -> str:
-    """Return `Orders (AWS::SQS::Queue)`."""
+    """Format a logical id and type as `Orders (AWS::SQS::Queue)`, with control characters escaped."""
     return f"{escape_controls(logical_id)} ({escape_controls(resource_type)})"
 
 
 def format_list(texts: Iterable[str]) -> str:
-    """Join texts with commas."""
+    """Join texts with commas, and escape their control characters so that they are safe in a terminal."""
     return ", ".join(map(escape_controls, texts))
 
 

@@ -72,7 +72,10 @@ class CompleteUpdate:
         return values
 
     def find_plan_mismatch(self, selected: Iterable[PlanItem]) -> str:
-        """Return a refusal if no selected plan item shows one of the additional changes, or else ""."""
+        """Return a refusal if the update has a dependent change that no selected plan item shows, or else "".
+
+        The approver has not seen such a change, so the update must not be sent.
+        """
         shown = {dependent.path for item in selected for dependent in item.dependents}
         extra = sorted({format_path(dependent.path) for dependent in self.dependents} - shown)
         if not extra:
@@ -112,9 +115,10 @@ def add_dependents(resource_type: str, desired: DesiredProperties, live: Propert
 def _find_causes(
     dependency: Dependency, update: CompleteUpdate, reverted: list[PropertyPath], live: Properties
 ) -> tuple[PropertyPath, ...]:
-    """Return the reverted paths that change a field in `dependency.on`, directly or through a dependent.
+    """Return the reverted paths that trigger a dependency, by changing a field that it lists in `on`.
 
-    If `dependency.on` is empty, every reverted path is a cause.
+    A path also counts if it changes that field indirectly, through an earlier dependent change. If
+    `dependency.on` is empty, every reverted path counts.
     """
     if not dependency.on:
         return tuple(reverted)
@@ -135,7 +139,11 @@ def _add_dependent(
     causes: tuple[PropertyPath, ...],
     live: Properties,
 ) -> None:
-    """Change one dependent field, unless an earlier dependency or the revert itself already sets it."""
+    """Add to `update` the change that `dependency` requires in the field at `path`.
+
+    Nothing is added if an earlier dependency or the revert itself already sets the field, or if its value
+    needs no change. A field that is removed, or that AWS sets itself, is also added to `update.omitted`.
+    """
     desired = update.desired
     value = dependency.value
     if callable(value):

@@ -141,7 +141,10 @@ def add_expected_values(
 
 
 def _find_refusal_reason(key: str, value: Any, live: Any, unrecoverable: Iterable[PropertyPath]) -> str:
-    """Return why a desired value must not be written, or ""."""
+    """Return why the property `key` must not be written, or "" if it may be.
+
+    It is refused if a part of its value is known only as a mask (`***`) or an unresolved reference.
+    """
     missing = [format_path(path) for path in unrecoverable if path[0] == key]
     if missing:
         return (

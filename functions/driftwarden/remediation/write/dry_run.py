@@ -91,10 +91,10 @@ class DryRunner:
         return self.run_writer(update, apply_update)
 
     def run_writer(self, update: UpdateContext, write: Callable[[UpdateContext], None]) -> DryRun:
-        """Call `write` with an update that has a `DryRunSender`, and return what it would send.
+        """Simulate `write` on `update`, which must have a `DryRunSender`, and return what it would send.
 
-        The result has a `blocker` instead if `write` is refused, withholds a property, makes no request, or
-        fails the IAM check.
+        The result has a `blocker` instead if `write` is refused, skips a property that has a mask or an
+        unresolved reference, makes no request, or needs a permission that the IAM check finds missing.
         """
         redact = partial(redact_update_text, update=update, baseline=self._baseline)
         try:

@@ -24,7 +24,10 @@ from driftwarden.secrets.text.references import MASK
 
 
 class LiveElementFinder:
-    """Finds the elements of `live` that correspond to those of `expected`. Both are values of `prop`."""
+    """Finds the element of a live list that corresponds to an element of the expected list.
+
+    Elements are paired by a key field such as a name, or else by content. `prop` describes the list property.
+    """
 
     def __init__(self, prop: PropertyContext, expected: list[Any], live: list[Any]) -> None:
         self._prop = prop
@@ -57,7 +60,8 @@ class LiveElementFinder:
     def _iter_candidates(self, value: Any) -> Iterator[Any]:
         """Return the live elements that may match `value`, most likely first.
 
-        For a scalar, the search is cut short, because a match would only supply AWS's spelling of the value.
+        For a scalar, only the first few are returned. Missing a match is harmless there, because the match
+        would only show how AWS writes the same value.
         """
         candidates = self._index.iter_elements(value)
         if isinstance(value, Mapping | list):
@@ -97,7 +101,7 @@ def _has_unknown_part(value: Any) -> bool:
 
 
 def replace_masks_with_unknown(value: Any) -> Any:
-    """Return a copy of a baseline value with each `***` replaced by UNKNOWN."""
+    """Return an expected value with each mask (`***`) replaced by UNKNOWN, which matches anything."""
 
     def replace_mask(leaf: Any) -> Any:
         if leaf == MASK:

@@ -83,9 +83,10 @@ def _serialize_elements(prop: Prop, elements: list[Any]) -> list[Any]:
 
 
 def _split_requests(write: ListWrite, elements: list[Any]) -> list[Any]:
-    """Return what each request sends.
+    """Split list elements into one payload per API request, as `write.batched` says.
 
-    `write.batched` is False for single elements, True for one list of all, or the maximum length of a list.
+    If `batched` is False, each payload is one element. If it is True, one list has all elements. A number is
+    the maximum length of each list.
     """
     if not (write.batched and elements):
         return elements

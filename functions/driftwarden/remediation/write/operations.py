@@ -96,7 +96,11 @@ def send_write(write: Write, update: UpdateContext) -> None:
 
 
 def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[_RequestValue]:
-    """Yield each value that the write must send."""
+    """Yield the serialized property values for a write's request, each with its request field.
+
+    These are the drifted properties. If the API needs the unchanged properties too (`resends_unchanged`),
+    their live values are included. Properties in `update.omitted` are skipped.
+    """
     targets = map_request_fields(update.spec, write)
     send_all = write.resends_unchanged and any(update.differs(path) for path in targets)
     for path, target in targets.items():
@@ -113,7 +117,11 @@ def _iter_request_values(write: Write, update: UpdateContext) -> Iterator[_Reque
 
 
 def _serialize(write: Write, prop: Prop, convert: Callable[[Any], Any], value: Any) -> Any:
-    """Return the request form of a value, or ABSENT to omit it."""
+    """Convert a property's value to its form in an API request, or return ABSENT to leave it out.
+
+    An absent or empty value becomes the property's `reset_value`, unless the request replaces the whole
+    configuration, in which case leaving the value out resets it.
+    """
     if is_unset(value):
         if write.body is RequestBody.ALL_CONFIGURED_PROPERTIES:
             return ABSENT

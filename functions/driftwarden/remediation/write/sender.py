@@ -195,7 +195,10 @@ class DryRunSender:
 
 
 def _check_failed_entries(response: Mapping[str, Any], operation: str) -> Mapping[str, Any]:
-    """Return the response, or raise if it reports a partial failure."""
+    """Return the response, or raise `UpdateFailed` if a successful call lists entries that failed.
+
+    Some batch APIs report errors that way, in `Unsuccessful` or `FailedEntries`.
+    """
     if response.get("Unsuccessful"):
         raise UpdateFailed(f"{operation} failed: {response['Unsuccessful'][0].get('Error')}")
     if response.get("FailedEntryCount"):

@@ -106,7 +106,11 @@ class UpdateContext(UpdateValues):
         return other
 
     def get(self, path: str, default: Any = ABSENT) -> Any:
-        """Return the value at a dotted path in the responses of the preceding read, or `default`."""
+        """Return a value from the AWS responses that were received when the resource was read, or `default`.
+
+        `path` is dotted, and `main.` selects the response of the main call. After `switch_declaration`,
+        the first use of `main` sends that call.
+        """
         if path.startswith("main.") and self._needs_main_call:
             self._needs_main_call = False
             try:
@@ -240,7 +244,11 @@ class UpdateContext(UpdateValues):
 def _find_withheld(
     desired: Properties, live: Properties, drifted: frozenset[str], read_context: ReadContext
 ) -> dict[str, str]:
-    """Return the reason, by name, for each drifted property that contains a mask or reference."""
+    """Return the reason, by name, for each drifted property that must not be sent to AWS.
+
+    Such a property has a mask (`***`) or an unresolved reference that its live value lacks. Sending it would
+    overwrite a real value with the placeholder.
+    """
     alternates = get_type_rules(read_context.record.resource_type).alternate_names
     reasons: dict[str, str] = {}
     for name in sorted(drifted & desired.keys()):

@@ -109,7 +109,7 @@ class ValueMerger:
         return self.differ.is_equivalent(prop, replace_masks_with_unknown(expected), actual)
 
     def _keep_live_value(self, actual: Any, path: PropertyPath) -> Any:
-        """Record that the baseline has no usable value at `path`, and return the live one."""
+        """Return the live value, and record in `notes` that the expected value at `path` is unknown."""
         if actual is ABSENT:
             self.notes.unrecoverable.append(path)
         else:
@@ -154,14 +154,22 @@ class ValueMerger:
         return self._merge_from_template(prop.get_child(name), value, (*path, name))
 
     def _select_key(self, prop: PropertyContext, key: str, live: Mapping[str, Any]) -> str:
-        """Return the casing in which to write an expected key. cdkd's can differ from the schema's."""
+        """Return the spelling of an expected key to write: as given, or with the casing of the type's schema.
+
+        cdkd may have recorded the key with another casing than the schema's. The given key is kept if the
+        live map has it, or if cdkd recorded it and the live map does not have the schema's spelling either.
+        """
         name = prop.get_schema_name(key)
         if key in live or (self.has_capture and name not in live):
             return key
         return name
 
     def _merge_from_template(self, prop: PropertyContext, actual: Any, path: PropertyPath) -> Any:
-        """Merge the template's value for a field that cdkd did not record. Return ABSENT if there is none."""
+        """Return the value to write for a field that the template declares, but that cdkd did not read back.
+
+        The template's value is merged into the live value, `actual`. Returns ABSENT if the template has no
+        such value, or if the expected values already come from the template.
+        """
         if not self.has_capture:
             return ABSENT
         declared = self.differ.template.get_value(prop)
@@ -253,7 +261,7 @@ def _may_have_service_tags(prop: PropertyContext) -> bool:
 
 
 def _find_key_field(expected: list[Any], live: list[Any]) -> str | None:
-    """Return the key field of a key-value list, or None for other lists."""
+    """Return the key field, such as `Key`, if the lists hold key-value pairs like tags, or else None."""
     for key, value in TAG_FIELD_NAMES:
         if live and all(isinstance(item, Mapping) and key in item for item in (*expected, *live)):
             if all(value in item for item in live):

@@ -130,9 +130,10 @@ class _WriteSender:
         self._deferred.clear()
 
     def _attempt(self, write: AnyWrite, send: Callable[[], None]) -> None:
-        """Call `send` and collect its failure. After an earlier failure, skip it unless the write is exempt.
+        """Call `send`, and add its failure to `errors` instead of raising it.
 
-        A request that is withheld because of a mask or reference does not count as a failure.
+        After an earlier failure, `send` is skipped unless `_is_safe_after_failure` allows the write. A
+        request that is not sent because it has a mask or an unresolved reference does not count as a failure.
         """
         if self.errors and not _is_safe_after_failure(write, self._update):
             return
@@ -143,7 +144,7 @@ class _WriteSender:
             self.errors.append(error)
 
     def _start(self, write: AnyWrite) -> None:
-        """Send a write, but defer the removals from a list."""
+        """Send a write's requests, except those that remove list elements, which `send_group` sends later."""
         if isinstance(write, CustomWrite):
             self._start_custom(write)
         elif isinstance(write, TagWrite):
@@ -171,7 +172,11 @@ class _WriteSender:
 
 
 def _is_safe_after_failure(write: AnyWrite, update: UpdateContext) -> bool:
-    """Return whether a write is sent even after another has failed."""
+    """Return whether a write may still be sent after another write of the same update has failed.
+
+    Only a list write or a custom write may, and only if all properties that it changes are in
+    `update.safe_after_failure`.
+    """
     paths = filter(update.differs, _list_paths(update, write))
     return isinstance(write, ListWrite | CustomWrite) and all(
         path in update.safe_after_failure for path in paths

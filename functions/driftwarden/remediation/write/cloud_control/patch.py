@@ -116,7 +116,10 @@ def _refuse(names: Collection[str], reason: str) -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class _ModelBuilder:
-    """Builds the model of one resource. See `build_patch` for the values."""
+    """Builds the properties that a resource should have after a Cloud Control update (its "model").
+
+    `build_patch` describes the attributes.
+    """
 
     record: ResourceState
     handler: UpdateHandler
@@ -128,7 +131,10 @@ class _ModelBuilder:
     omitted: Collection[SchemaPath]
 
     def build(self, drifted: Collection[str]) -> tuple[Model, ModelNotes]:
-        """Return the stored model with these properties reverted, in the form that the handler accepts."""
+        """Return the properties from `GetResource` with the `drifted` ones reverted, and notes for the plan.
+
+        Write-only values are added, and types are converted so that the Cloud Control handler accepts them.
+        """
         model = dict(self.stored)
         notes = ModelNotes()
         alternates = get_type_rules(self.record.resource_type).alternate_names
@@ -151,9 +157,10 @@ class _ModelBuilder:
         return self.validator.remove_rejected(model), notes
 
     def _revert(self, path: SchemaPath, stored: Any, notes: ModelNotes) -> Any:
-        """Apply the difference between the live and the desired value to the stored one.
+        """Return `stored`, Cloud Control's value at `path`, after the changes from `live` to `desired`.
 
-        This keeps the fields that only Cloud Control returns.
+        The scan may have read `live` with the service's own API. Applying only the changes keeps the fields
+        that only Cloud Control returns.
         """
         desired = get_value(self.desired, path)
         live = get_value(self.live, path)
@@ -182,7 +189,7 @@ class _ModelBuilder:
         return default
 
     def _iter_defaults(self, path: SchemaPath) -> Iterator[Any]:
-        """Yield the candidates for the default at a path, in order of precedence."""
+        """Yield the values to which a removed field could be reset, best first. Some may be ABSENT."""
         name = self.record.resource_type
         dotted = ".".join(path)
         prop = get_property(name, path)

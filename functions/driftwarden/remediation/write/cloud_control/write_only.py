@@ -58,7 +58,10 @@ class _WriteOnlyPaths(NamedTuple):
 
 
 class WriteOnlyRestorer:
-    """Adds the declared write-only values of one resource to its model, unless that is unsafe."""
+    """Adds a resource's write-only values to the properties of a Cloud Control update, unless that is unsafe.
+
+    AWS never returns write-only values, so an update that is built from a read would drop them.
+    """
 
     def __init__(
         self, record: ResourceState, schema: TypeSchema, handler: UpdateHandler, template: Properties
@@ -99,7 +102,10 @@ class WriteOnlyRestorer:
             notes.warnings.append(UpdateWarning(text))
 
     def _add_omitted_parent(self, model: Model, path: SchemaPath) -> None:
-        """Add an object that AWS omits because all of its declared fields are write-only."""
+        """Add an empty object at `path` to `model` if all its declared fields are write-only.
+
+        AWS omits such an object from reads, and the write-only values need it as their parent.
+        """
         declared = get_value(self._declared, path)
         outer = get_value(model, path[:-1])
         is_all_write_only = isinstance(declared, Mapping) and all(
@@ -145,7 +151,10 @@ def _restore_path(target: Any, declared: Any, path: SchemaPath, service_value: A
 
 
 def _restore_elements(elements: list[Any], declared: list[Any], path: SchemaPath, service_value: Any) -> bool:
-    """Apply `_restore_path` to each element for which the template declares `path`."""
+    """Fill in the write-only field at `path` in each list element for which the template declares it.
+
+    Returns whether any value was taken from the template.
+    """
     items = [item for item in declared if item is UNKNOWN or is_declared(item, path)]
     # Pair all elements first, because restoring one changes how well it matches.
     pairs = [(_find_element(item, declared, elements), item) for item in items]
@@ -223,7 +232,11 @@ def _count_equal_values(declared: Any, value: Any) -> int:
 def _select_write_only_paths(
     record: ResourceState, schema: TypeSchema, handler: UpdateHandler
 ) -> _WriteOnlyPaths:
-    """Return the declared write-only paths, except those that must not be sent again."""
+    """Return the paths of the write-only values in the template, split by whether an update can send them.
+
+    Values that should not be sent again are in neither list, such as create-only values and optional
+    passwords.
+    """
     create_only = [path for path in schema.create_only if is_declared(record.properties, path)]
     paths = _WriteOnlyPaths(sendable=[], unsendable=[])
     for path in schema.write_only:
@@ -251,7 +264,11 @@ def _is_excluded(path: SchemaPath, schema: TypeSchema, handler: UpdateHandler) -
 
 
 def _is_optional_password(path: SchemaPath, root: Shape) -> bool:
-    """Match a password that a service keeps if it is omitted. Sending it would undo a rotation."""
+    """Return whether `path` is named like a password, and is optional in the schema.
+
+    The service keeps the current password if it is omitted, while sending the template's would undo a
+    rotation.
+    """
     shape = root
     for name in path:
         if name == WILDCARD:
