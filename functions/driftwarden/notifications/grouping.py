@@ -88,7 +88,7 @@ def _get_account(update: Update) -> str:
 
 
 def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator[Message]:
-    """Yield one message for all kinds of change (`Cause`) that affect exactly the same stacks.
+    """Yield the updates as messages. Kinds of change (`Cause`) that affect the same stacks share a message.
 
     For example, a policy and a tag that both changed in stacks A and B share a message. All deleted stacks
     share another. Problems, and notices that concern no single stack, get one message for each kind.

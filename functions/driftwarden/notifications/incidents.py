@@ -69,7 +69,7 @@ def split_repeated_messages(
 
 
 class _IncidentIndex:
-    """Looks up updates among the members of the open incidents."""
+    """Looks up whether a finding, problem or notice already belongs to an open pager incident."""
 
     def __init__(self, incidents: Mapping[str, Incident]) -> None:
         self._names_by_value: dict[tuple[str, str], str] = {}
@@ -91,7 +91,11 @@ class _IncidentIndex:
         return (update.sent_alert.incident, _get_path(update.stack), update.id) in self._pending
 
     def is_incident_missing(self, update: Update) -> bool:
-        """Return whether the update has paged before, but no stored open incident includes it."""
+        """Return whether the update has paged before, but no stored open incident includes it.
+
+        That happens if the stored incidents were lost, or a stack returns to its fleet. The caller then pages
+        again under the old incident name, so that the incident is stored and can be closed.
+        """
         return bool(update.sent_alert.incident) and (_get_path(update.stack), update.id) not in self._members
 
 
@@ -172,7 +176,7 @@ def find_cleared_members(
 
 
 def select_members(incidents: Mapping[str, Incident], stack: StackId) -> dict[str, Incident]:
-    """Return the incidents that concern a stack, each reduced to its members in that stack."""
+    """Return the pager incidents that concern a stack, each listing only what paged for that stack."""
     path = build_stack_path(stack)
     selected = {}
     for name, incident in incidents.items():

@@ -55,14 +55,19 @@ class KnownAuthors:
             self._scopes[scope] = {key: at for key, at in entries.items() if at > oldest}
 
     def has_new_author(self, update: Update, change: FindingChange) -> bool:
-        """Return whether any principal that made a change is not yet known for its scope and severity."""
+        """Return whether a change was made by anyone but automated roles that have alerted for such an edit.
+
+        Such an edit has the same severity, and is to the same finding or, below high, to the same property in
+        any of the owner's stacks. A person always counts as new.
+        """
         entries = self._scopes.get(_get_scope(update, change.level), {})
         return any(_build_key(change.level, identity) not in entries for identity in change.author_keys)
 
     def may_be_known(self, update: Update, change: FindingChange) -> bool:
-        """Return whether a change that CloudTrail has not fully attributed may yet prove to be a repeat.
+        """Return whether CloudTrail, which is late, may yet show that an automated role repeated its edit.
 
-        If not, the change will alert whatever CloudTrail shows later, so waiting would gain nothing.
+        A repeat goes to the digest, so the alert is worth delaying. Otherwise the change will alert whatever
+        CloudTrail shows later, and waiting would gain nothing.
         """
         if not change.may_have_bystander:
             return not self.has_new_author(update, change)
@@ -76,7 +81,10 @@ class KnownAuthors:
         return bool(keys - {_build_pending_key(update, change)})
 
     def record(self, alerted: Iterable[Update], others: Iterable[Update]) -> None:
-        """Learn and forget roles from the changes of a delivery, in the order in which scans saw them.
+        """Update which automated roles have alerted (are known), from the changes of one delivery.
+
+        The changes are applied in the order in which scans saw them. A change that cancels someone's edit,
+        such as a revert, removes the other roles, so that their next edit alerts again.
 
         Args:
             alerted: The updates whose alert was delivered. The automated roles that set their values become
@@ -120,9 +128,10 @@ class KnownAuthors:
                 entries[key] = max(entries.get(key, change.seen_at), change.seen_at)
 
     def _forget_others(self, update: Update, change: FindingChange) -> None:
-        """Forget the known roles for a finding's scopes, so that their next edit alerts again.
+        """Forget which automated roles have alerted for a finding or its property, so that they alert again.
 
-        The roles that made this change are kept, and so are those that have edited since.
+        This follows a change that cancels someone's edit, such as a revert. The roles that made that change
+        are kept, and so are roles that have edited since.
         """
         own = tuple(map(compute_id, change.remembered_roles))
         for scope in {_get_scope(update, level) for level in SeverityLevel}:
@@ -133,10 +142,10 @@ class KnownAuthors:
 
 
 def add_shared_authors(own: SentLog, shared: SentLog) -> SentLog:
-    """Return a listed stack's log, plus the roles that its account knows for medium and low edits.
+    """Return a stack's `SentLog`, plus the automated roles that have alerted for any stack of its account.
 
-    The scanners of other stacks can write the account's object (`shared`). Its entries for higher severities
-    are therefore ignored, so that a compromised scanner cannot move this stack's high alerts to the digest.
+    Only roles with medium and low edits are added. The scanners of other stacks can write the account's log
+    (`shared`), and a compromised scanner must not be able to move this stack's high alerts to the digest.
     """
     scopes = _select_levels(shared.known_authors, SHARED_LEVELS)
     for scope, entries in _select_levels(own.known_authors, OWN_LEVELS).items():
@@ -162,7 +171,10 @@ def _get_scope(update: Update, level: SeverityLevel) -> str:
 
 
 def _iter_changes(updates: Iterable[Update]) -> Iterator[tuple[Update, FindingChanges, FindingChange]]:
-    """Yield the changes for the alerts topic. Chat has copies of them, which must not count again."""
+    """Yield each change of a finding that these updates report to the alerts topic, with its update.
+
+    The updates for chat are skipped, because they have the same changes, which must not count twice.
+    """
     for update in updates:
         if update.changes and update.route is Route.TOPIC:
             for change in update.changes.items:

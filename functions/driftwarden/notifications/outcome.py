@@ -54,7 +54,7 @@ class DeliveryOutcome(Generic[F]):
 
 @dataclass
 class ErrorLog:
-    """Logs and collects the errors of a delivery, for the fields of the same names in `DeliveryOutcome`."""
+    """Logs the errors of sending and recording alerts, and collects them, redacted, for `DeliveryOutcome`."""
 
     redactor: Redactor
     errors: list[str] = field(default_factory=list)

@@ -81,7 +81,10 @@ def _is_same_outage(previous: SentAlert | None, alert: SentAlert) -> bool:
 
 
 def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[str]) -> dict[str, int]:
-    """Return the revision of each closure, cleared problem or notice that all routes now have, by id."""
+    """Return, by id, the revision of each closure, cleared problem or notice that every destination now has.
+
+    The caller deletes such notices and problems from the stored object.
+    """
     finished = {}
     for update, _ in sent:
         if not update.sent_alert.is_open and update.id not in unsent_ids:
@@ -90,21 +93,27 @@ def _index_finished(sent: Sequence[tuple[Update, str]], unsent_ids: Collection[s
 
 
 def _get_order(entry: tuple[Update, str]) -> tuple[int, datetime]:
-    """Sort by revision and then by time, because a revision is sent again if its finding's id changes."""
+    """Return the sort key by which sent alerts are recorded, so that a finding's latest alert is kept.
+
+    It is the revision and then the time, because the same revision is sent again if its finding's id changes.
+    """
     update, _ = entry
     return update.sent_alert.revision, update.sent_alert.at
 
 
 def _is_recovery_delivered(problem: Problem, finished: Mapping[str, int]) -> bool:
-    """Return whether every route knows that a problem has cleared, and it has not returned since."""
+    """Return whether a problem has cleared and every destination was told so, so that it can be deleted.
+
+    The result is False if the problem has returned since that message.
+    """
     return bool(problem.ended_at) and finished.get(problem.key) == problem.revision
 
 
 def record_cleared_members(facts: F, cleared: Mapping[str, Sequence[IncidentMember]]) -> F:
-    """Return a stored object without these members of its pager incidents, which are given by name.
+    """Return a stored object whose pager incidents no longer list what has stopped being urgent.
 
-    A member is a finding, problem or notice that keeps an incident open. An incident that has no member left
-    is removed.
+    `cleared` has those findings, problems and notices (the incident's members), by incident name. An incident
+    that has no member left is removed.
     """
     incidents = {}
     for name, incident in facts.sent.incidents.items():

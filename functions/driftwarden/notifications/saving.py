@@ -44,7 +44,7 @@ CHAT: Final = "chat"
 
 @dataclass(slots=True)
 class _FactUpdates:
-    """Which updates of one stored object a delivery has handled, and which it has not.
+    """What a delivery has and has not sent about one stored object, such as a stack's finding history.
 
     Attributes:
         sent: The handled updates, each with its `SentAlert.grouping`. They include those that needed no
@@ -56,12 +56,12 @@ class _FactUpdates:
     unsent: list[Update] = field(default_factory=list)
 
     def postpone(self, ids: Collection[str]) -> None:
-        """Treat the updates with these ids as unsent."""
+        """Move the updates with these ids to `unsent`, so that a later delivery handles them again."""
         self.unsent += [update for update, _ in self.sent if update.id in ids]
         self.sent = [(update, grouping) for update, grouping in self.sent if update.id not in ids]
 
     def apply(self, facts: F, *, has_chat: bool) -> F:
-        """Return the object with the handled updates recorded.
+        """Return a copy of the stored object that records the updates in `sent`, so they are not resent.
 
         A finding is skipped while an earlier value of it is still unsent. Recording the later revision would
         mark that value as handled too, and it would never be reported.
@@ -112,8 +112,9 @@ class DeliverySaver(Generic[F]):
     def save_shared_authors(self, account: StoredFacts[AccountFacts], now: datetime) -> None:
         """Store in the account's object which automated roles have alerted for medium and low edits.
 
-        Call it before `save_sender_facts`. If the write fails, changes that make roles unknown again (such as
-        a revert) are left unrecorded. The next delivery then retries them, so the roles do not stay known.
+        All stacks of the account then send those roles' repeats to the digest. Call it before
+        `save_sender_facts`. If the write fails, changes after which a role must alert again, such as a
+        revert, are not recorded as sent, so that the next delivery retries the write.
         """
         updates = [update for update, _ in self._own_updates.sent if update.changes]
         if not updates:
@@ -159,11 +160,11 @@ class DeliverySaver(Generic[F]):
         cleared_members: Mapping[str, list[IncidentMember]],
         now: datetime,
     ) -> StoredFacts[F]:
-        """Write the object of the fleet, listed stack, account or rule file, and release its lock.
+        """Record this delivery in the S3 object of the fleet, stack, account or rule file that sent it.
 
-        The write records its own alerts, its pager incidents, the known automated roles, the rate limits and
-        any chat failure. Returns the object as it is stored afterwards, which is unchanged if the write
-        failed.
+        The write stores that object's own alerts, its pager incidents, the automated roles that have alerted,
+        the send times for rate limits and any chat failure. It also releases the lock of `claim_facts`.
+        Returns the object as it is stored afterwards, which is unchanged if the write failed.
         """
         stored = self._sender_facts
         chat = self._published.chat
@@ -196,7 +197,11 @@ class DeliverySaver(Generic[F]):
 def _group_by_stack(
     sender: SenderKind, decision: DeliveryPlan, sent: Sequence[Message], failed: Sequence[Message]
 ) -> tuple[_FactUpdates, dict[StackId, _FactUpdates]]:
-    """Split the updates by where they are recorded: the sender's own object, or a fleet stack's history."""
+    """Split a delivery's sent and unsent updates by the S3 object in which they are recorded.
+
+    Returns the updates for the object of the fleet, stack, account or rule file that sends, and by stack
+    those for the finding histories of a fleet's stacks.
+    """
     own = _FactUpdates()
     by_stack: dict[StackId, _FactUpdates] = defaultdict(_FactUpdates)
 
@@ -259,7 +264,9 @@ def record_authors(
     now: datetime,
     levels: Collection[SeverityLevel],
 ) -> SentLog:
-    """Return the log with its known authors updated: the automated roles whose repeats go to the digest.
+    """Return the log with an updated list of the automated roles that have alerted.
+
+    When such a role repeats its edit, the change goes to the daily digest (see `KnownAuthors`).
 
     Args:
         sent: The log before this delivery.

@@ -33,10 +33,10 @@ class SenderKind(Enum):
 
 
 class LoadedFacts(NamedTuple):
-    """The stored objects that a delivery has read in full.
+    """Says whose findings, problems and notices a delivery has read from S3 in full.
 
-    A pager incident closes when its findings are no longer among the urgent updates. That conclusion is safe
-    only for these objects, because the findings of any other object are missing anyway.
+    A pager incident closes when none of its findings is listed as urgent any more. A finding that was not
+    read is not listed either, so only what was read may close an incident.
 
     Attributes:
         stacks: The stacks whose finding histories were read.
@@ -47,7 +47,7 @@ class LoadedFacts(NamedTuple):
     has_own: bool = False
 
     def includes(self, update: Update) -> bool:
-        """Return whether an update comes from one of these objects."""
+        """Return whether the stack of an update was read in full, or `has_own` if it has no stack."""
         if update.stack is None:
             return self.has_own
         return update.stack in self.stacks
@@ -102,12 +102,18 @@ class Situation:
 
     @classmethod
     def for_listed_stack(cls, stack: StackId, now: datetime, *, is_run: bool) -> Self:
-        """Return the situation after a scan of a listed stack. `is_run` is False if it was partial."""
+        """Return the `Situation` for a stack that sends its own alerts, instead of leaving that to a fleet.
+
+        `is_run` is False if the scan read only some of the stack's resources.
+        """
         return cls(sender=SenderKind.LISTED_STACK, now=now, is_run=is_run, loaded=LoadedFacts({stack}))
 
     @classmethod
     def for_fleet(cls, name: str, now: datetime, *, is_run: bool) -> Self:
-        """Return the situation of a fleet that has not loaded any facts yet."""
+        """Return the `Situation` for a fleet (a set of discovered stacks) that sends its stacks' alerts.
+
+        `loaded` is empty, so no pager incident closes until the caller says there what it has read from S3.
+        """
         return cls(sender=SenderKind.FLEET, now=now, is_run=is_run, fleet=name)
 
     @classmethod
@@ -117,7 +123,10 @@ class Situation:
 
     @property
     def is_between_runs(self) -> bool:
-        """Whether a fleet sends after a scan of only some stacks, such as one for a change event."""
+        """Whether a fleet sends alerts outside its scheduled pass over all stacks, as after a change event.
+
+        Alerts are then rate limited, and no reminders are sent.
+        """
         return self.sender is SenderKind.FLEET and not self.is_run
 
     def alerts_every_scan(self, update: Update) -> bool:

@@ -41,7 +41,7 @@ _PREVIOUS_STATE: Final = {"ALARM": "OK", "OK": "ALARM"}
 
 @dataclass(frozen=True, slots=True)
 class Alarm:
-    """Renders the messages that open and close one pager incident.
+    """Renders the SNS messages that open and close one pager incident, in the format of a CloudWatch alarm.
 
     Attributes:
         deployment: The name of the Driftwarden deployment.

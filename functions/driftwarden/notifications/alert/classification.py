@@ -21,10 +21,11 @@ _KINDS: Final[tuple[AlertKind, ...]] = get_args(AlertKind)
 
 
 def get_kind(outline: Outline) -> AlertKind:
-    """Return the alert's `kind`: the first in `AlertKind` that applies to anything that it reports.
+    """Return the alert's `kind`, such as `drift` or `failed`, by which subscribers filter alerts.
 
-    An alert that only reports closures is `resolved` if its stacks now have exit status 0 and no reported
-    value may still be live. Otherwise it is `ended`.
+    If the alert reports several kinds, the first in `AlertKind` wins. An alert that only reports closures is
+    `resolved` if its stacks now have exit status 0 and no reported value may still be live. Otherwise it is
+    `ended`.
     """
     scan = outline.single_stack_scan
     if scan and scan.report.destroyed:
@@ -71,7 +72,11 @@ def get_severity(outline: Outline) -> SeverityLevel | None:
 
 
 def get_change(outline: Outline) -> AlertChange:
-    """Return why the alert is sent. The precedence is new, changed, accepted, resolved and persisting."""
+    """Return the alert's `change` field, which tells subscribers what differs from earlier alerts.
+
+    It is the first of these that applies to anything in the alert: `new`, `changed`, `accepted`, `resolved`,
+    and `persisting` for a mere reminder.
+    """
     changes = {update.change for update in outline.updates}
     has_accepted = any(update.cause.kind == "accepted" for update in outline.updates)
     if changes & {"new", "transient", "destroyed"}:

@@ -26,7 +26,10 @@ _NAMES_PER_LINE: Final = 8
 
 
 class NameLimit(NamedTuple):
-    """How many edits an alert may name, and whether it also says what each changed (its title)."""
+    """A size limit for an alert's list of the high and critical edits that it cannot show in detail.
+
+    `max_edits` is how many it names. Without `has_titles`, it names only the resources, and not what changed.
+    """
 
     max_edits: int
     has_titles: bool = True
@@ -40,9 +43,10 @@ class _NamedEdit(NamedTuple):
 
 
 def build_name_fields(outline: Outline, document: AlertDocument, limit: NameLimit) -> dict[str, Any]:
-    """Return the `more_edits` and `unnamed_edit_count` fields for a document whose entries are filled in.
+    """Return the alert fields that name the high and critical edits that the email does not show in detail.
 
-    Edits with the same severity and title share a line, with up to eight resources on each.
+    In `more_edits`, edits with the same severity and title share a line, with up to eight resources on each.
+    `unnamed_edit_count` counts the edits beyond `limit`. The document's entries must already be filled in.
     """
     edits = sorted(_iter_unshown_edits(outline, document), key=lambda edit: edit.level.rank)
     named = edits[: limit.max_edits]

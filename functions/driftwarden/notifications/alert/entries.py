@@ -56,7 +56,10 @@ class EntryLists:
 
 
 class EntryBuilder:
-    """Builds the entries of one message. It loads details from S3 only for the entries that fit in a list."""
+    """Builds the entries of an alert's JSON lists, one for each finding, problem or notice.
+
+    It loads details from S3 only for the entries that fit in a list.
+    """
 
     def __init__(self, outline: Outline) -> None:
         self._outline = outline
@@ -70,10 +73,11 @@ class EntryBuilder:
         return self._get_finding(update)
 
     def build_lists(self, limit: int) -> EntryLists:
-        """Return the lists, with at most `limit` updates chosen for each, in the outline's order.
+        """Return the alert's lists, such as `findings` and `closed`, with at most `limit` updates for each.
 
-        An alert about one stack fills the remaining room with the stack's other open findings, and with the
-        resources that were not fully compared.
+        The entries are in display order, and those that do not fit are counted in `omitted`. An alert about
+        one stack fills the remaining room with the stack's other open findings, and with the resources that
+        were not fully compared.
         """
         lists = EntryLists()
         selected = set()
@@ -90,10 +94,11 @@ class EntryBuilder:
         return lists
 
     def _rank_updates(self) -> list[Update]:
-        """Order the updates for truncation, so that each cause gets one entry before any gets a second.
+        """Order the updates by which to keep if the alert's lists must be cut.
 
-        The other findings of the edit in the subject rank with the second entries, so that this edit stays
-        whole.
+        Each kind of change (`Cause`) gets one entry before any gets a second, so that 200 changed queues
+        cannot crowd out one changed bucket. The other findings of the edit in the subject rank with the
+        second entries, so that the alert shows that edit in full.
         """
         positions = {}
         for group in self._outline.causes:
@@ -104,7 +109,10 @@ class EntryBuilder:
         return sorted(positions, key=lambda update: positions[update])
 
     def _add_update(self, lists: EntryLists, update: Update) -> None:
-        """Add an update to each list that applies. An acceptance can also be in `notices` and `closed`."""
+        """Add the entry for a finding, problem or notice to each of the alert's lists in which it belongs.
+
+        For example, a finding that was just accepted can be in `accepted`, `notices` and `closed`.
+        """
         list_name = _get_list_name(update)
         if list_name == "problems":
             lists.problems.append(self._build_notice(update))
@@ -138,7 +146,10 @@ class EntryBuilder:
         return update in self._outline.duplicate_closures.values()
 
     def _add_other_open_findings(self, lists: EntryLists, scan: StackScan, limit: int) -> None:
-        """Fill the remaining room with the other open findings in the scope of the scan."""
+        """Add the stack's other open findings to the alert as context, until each list has `limit` entries.
+
+        After a partial scan, only findings about the scanned resources are added.
+        """
         stack = scan.history.stack_id
         for finding in scan.other_open_findings:
             if finding.is_scan_health or not scan.report.covers(finding.logical_id):
@@ -194,7 +205,7 @@ class EntryBuilder:
         return history.last_scan.problem or "".join(history.last_scan.gaps[:1])
 
     def _build_shared_fields(self, update: Update) -> dict[str, Any]:
-        """Return the fields of `AlertEntry`."""
+        """Return the fields that an alert's findings, problems and notices all have (see `AlertEntry`)."""
         fields: dict[str, Any] = {
             "update": get_entry_update(self._outline, update),
             "cause": self._cause_indexes[update.cause],
@@ -251,7 +262,10 @@ def _describe_without_history(update: Update) -> AlertFinding:
 
 
 def _add_gaps(lists: EntryLists, scan: StackScan, limit: int) -> None:
-    """Fill `not_compared`: first the resources that the alert is about, then other uncompared resources."""
+    """Fill the alert's `not_compared` list with up to `limit` resources that the scan did not fully compare.
+
+    Those that the alert reports as an incomplete scan come first. The others follow as context.
+    """
     for resource in scan.incomplete_resources[:limit]:
         lists.not_compared.append(_describe_gap(resource).model_copy(update={"update": "incomplete"}))
     if len(scan.incomplete_resources) > limit:

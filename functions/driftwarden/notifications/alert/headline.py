@@ -143,7 +143,11 @@ def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: C
 
 
 def _format_closed_title(update: Update, title: str, word: str) -> str:
-    """Return a closed finding's title after a prefix: `has ended`, or else `word` if that says more."""
+    """Return a closed finding's title for a subject, such as `has ended: versioning is disabled`.
+
+    The prefix is `word`, the label for how the finding closed, if that is `undone` or `overwritten`, or if
+    the closure is not a fix.
+    """
     if update.cause.is_all_clear and word not in ("undone", "overwritten"):
         return describe_end(title)
     return f"{word}: {title}"
@@ -176,9 +180,10 @@ def _describe_leading(finding: AlertFinding, word: str, counts: Counter[str], ta
 
 
 def _count_others(word: str, counts: Counter[str]) -> str:
-    """Return `, 2 more, 1 ended` for all updates except the one that the subject names.
+    """Return the end of a subject, such as `, 2 more, 1 ended`, which counts the findings it does not name.
 
-    `word` is the label of the named update. Other updates with that label are counted as `more`.
+    `counts` has the number of findings for each label, such as `drifted` or `ended`. `word` is the label of
+    the finding that the subject names. Other findings with that label are counted as `more`.
     """
     text = ""
     for other, count in (counts - Counter([word])).items():
@@ -190,7 +195,10 @@ def _count_others(word: str, counts: Counter[str]) -> str:
 
 
 def _count_by_label(outline: Outline) -> Counter[str]:
-    """Count the updates by label, such as `drifted`. A resource's findings with equal titles count once."""
+    """Count an alert's findings by what happened to them, such as `drifted` or `ended`, for its subject.
+
+    A resource's findings with the same title count once. Resources that were not compared are counted too.
+    """
     labels: dict[object, str] = {}
     for update in outline.updates:
         if update.cause.kind in ("failed", "incomplete"):
@@ -229,7 +237,11 @@ def _count_worse_edits(scan: StackScan, severity: SeverityLevel | None) -> str:
 
 
 def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
-    """Return a grouped alert's headline: the title that all updates share, or else the first with a count."""
+    """Return the headline of an alert that combines several stacks, problems or reminders.
+
+    If all findings have the same title, it is that title and `in 8 stacks of 2 accounts`. Otherwise it is the
+    most important title and a total, such as `; 12 findings in 8 stacks`. Deleted stacks are named instead.
+    """
     stacks = outline.stacks
     if outline.grouping == "deleted":
         names = ", ".join(format_name(stack.name, "a stack") for stack in stacks[:_MAX_STACK_NAMES])
@@ -248,7 +260,11 @@ def _describe_group(outline: Outline, entries: EntryBuilder) -> Headline:
 
 
 def _list_sentences(group: Sequence[Update], outline: Outline, entries: EntryBuilder) -> list[str]:
-    """List the titles of the first cause's updates, or one name for the whole cause if they have none."""
+    """List a title for each update in `group`, the most important kind of change in a grouped alert.
+
+    The caller puts the first title in the subject, and checks whether all are equal. For a group without such
+    titles, such as failed scans or acceptances, the list has one name for the whole group.
+    """
     first = group[0]
     if first.stack is None and isinstance(first.item, Notice):
         return [update.item.message.rstrip(".") for update in group if isinstance(update.item, Notice)]
@@ -277,7 +293,10 @@ def _format_name(item: AlertFinding | ResourceResult) -> str:
 
 
 def _name_cause(cause: Cause) -> str:
-    """Like `format_cause`, but safe for a subject: anyone who may tag a resource can choose a tag's key."""
+    """Return the heading of `format_cause` in a form that is safe to put in an alert's subject.
+
+    Anyone who may tag a resource can choose a tag's key, so the key is passed through `format_property`.
+    """
     if cause.category.startswith("Tags."):
         cause = cause._replace(category=format_property(cause.category))
     return format_cause(cause)

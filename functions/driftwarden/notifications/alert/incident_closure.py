@@ -42,7 +42,10 @@ _OTHER_FINDINGS: Final = (
 def explain_closure(
     members: Sequence[IncidentMember], stacks: Iterable[StackId], sender_facts: Facts, loader: AlertLoader
 ) -> list[str]:
-    """Return lines that say why the first few members no longer keep their incident open. Never raises.
+    """Return the lines that tell on-call why a pager incident closed, such as a fix or an acceptance.
+
+    Each line explains one of the first few findings, problems or notices that kept the incident open (its
+    members). Never raises, because the incident must close even without an explanation.
 
     Args:
         members: The incident's last members. Members that left it in earlier deliveries are not stored.

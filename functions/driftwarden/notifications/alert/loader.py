@@ -76,7 +76,8 @@ class AlertLoader:
     def load_report(self, stack: StackId, finding: TrackedFinding | None = None) -> IndexedReport | None:
         """Return the report of the last scan that saw `finding`, if it is open, or else of the last scan.
 
-        The two can differ, because a partial scan reports only the resources that it read.
+        The stack's last report may lack an open finding, because a partial scan reports only the resources
+        that it read.
         """
         history = self.load_history(stack)
         if history is None or not history.updated_at:

@@ -31,9 +31,10 @@ _MAX_NAMES: Final = 3
 
 
 def list_introduction(outline: Outline, sender: str) -> list[str]:
-    """List the opening lines of an inventory, overflow or reminder message. Other alerts have none.
+    """List the opening lines that say why an alert combines many findings.
 
-    `sender` is the name of the fleet, which an inventory prints.
+    Only three kinds of alert have them: the summary of a fleet's first scans (`inventory`), the alert with
+    all that exceeds an account's rate limit (`overflow`), and a reminder. `sender` is the fleet's name.
     """
     message = outline.message
     levels = format_levels(update.cause.level for update in outline.updates)
@@ -60,7 +61,11 @@ def list_introduction(outline: Outline, sender: str) -> list[str]:
 
 
 def list_notes(outline: Outline, kind: AlertKind) -> list[str]:
-    """List the lines after the entries, such as other open edits, or which repeats go to the digest."""
+    """List the sentences that follow an alert's findings and give context.
+
+    For example, they count the stack's other open edits, or say that an automated role's further edits go to
+    the daily digest.
+    """
     notes = [_describe_repeats(outline)]
     if scan := outline.single_stack_scan:
         sentences = (*notes, _count_other_findings(scan), _describe_conditions(scan, kind))
@@ -114,7 +119,10 @@ def _describe_repeats(outline: Outline) -> str:
 
 
 def _name_property(outline: Outline, update: Update) -> str:
-    """Return `Timeout of Worker`, with its stack if the alert has several, or "" if that cannot be read."""
+    """Return a name such as `Timeout of Worker` for an update's finding, or "" if it cannot be loaded.
+
+    The stack's name is added if the alert is about several stacks.
+    """
     finding = outline.loader.load_finding(update)
     if finding is None:
         return ""

@@ -92,7 +92,10 @@ class Outline:
 
     @property
     def is_grouped(self) -> bool:
-        """Whether the alert has a heading for each cause, unlike the layout for one stack or rule file."""
+        """Whether the alert is laid out with a heading and a few examples for each kind of change (`Cause`).
+
+        An ordinary alert about one stack or a rule file is not.
+        """
         return self.grouping != UNGROUPED
 
     @cached_property
@@ -125,7 +128,7 @@ class Outline:
 
     @property
     def update_noun(self) -> str:
-        """The word with which text counts `updates`: `finding`, or `item` if any is a problem or notice."""
+        """The noun for counts such as `3 findings`: `finding`, or `item` if there is a problem or notice."""
         if any(isinstance(update.item, Problem | Notice) for update in self.updates):
             return "item"
         return "finding"

@@ -138,7 +138,11 @@ def _is_shown_by_scan(document: AlertDocument, entry: AlertFinding | AlertNotice
 
 
 def _select_blocks(document: AlertDocument, blocks: list[Block]) -> list[Block]:
-    """Return the blocks to show: five new or changed ones in total, and three of each other type."""
+    """Choose the paragraphs (`Block`) that the email about one stack shows in detail.
+
+    They are the first five about something new or changed, and the first three of each other type, such as
+    closed or accepted findings.
+    """
     selected = []
     counts: Counter[object] = Counter()
     for block in blocks:

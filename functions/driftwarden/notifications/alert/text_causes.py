@@ -41,7 +41,11 @@ _NAME_LENGTH: Final = 80
 
 
 def format_causes(document: AlertDocument) -> list[str]:
-    """List the heading and examples of the most important causes, and a line that counts what is omitted."""
+    """List the lines of an email that combines many findings, with one section for each kind of change.
+
+    Each section has a heading and a few examples. Only the most important kinds (`AlertCause`) get a section,
+    and a last line counts the rest.
+    """
     rest = Counter(document.severities)
     shown: list[Block] = []
     texts = []
@@ -63,7 +67,7 @@ def format_causes(document: AlertDocument) -> list[str]:
 
 
 def list_examples(document: AlertDocument) -> list[Block]:
-    """List the blocks that `format_causes` shows."""
+    """List the edits, problems and notices that a grouped alert shows as examples under its headings."""
     shown: list[Block] = []
     for _, _, examples in _select_examples(document):
         shown += [block for block in examples if block not in shown]
@@ -71,7 +75,11 @@ def list_examples(document: AlertDocument) -> list[Block]:
 
 
 def _select_examples(document: AlertDocument) -> Iterator[tuple[AlertCause, list[Block], list[Block]]]:
-    """Yield each cause that is shown, with all its blocks and those that are its examples."""
+    """Choose the kinds of change (`AlertCause`) that a grouped alert shows, and the examples for each.
+
+    Yields the cause, all its paragraphs (`Block`), and the few of those that are shown. The more causes are
+    shown, the fewer examples each gets.
+    """
     required = sum(map(_must_show, document.causes))
     causes = document.causes[: max(_MAX_CAUSES, required)]
     blocks = list_blocks(document)
@@ -85,7 +93,7 @@ def _must_show(cause: AlertCause) -> bool:
 
 
 def _list_distinct(blocks: list[Block]) -> list[Block]:
-    """Keep one block for each combination of stack and live value."""
+    """Drop each paragraph with the same stack and live value as an earlier one, so that examples differ."""
     if not blocks[0].first.stack:
         return blocks
     groups = group_by(blocks, lambda block: (format_location(block.first), _identify_value(block)))
@@ -149,9 +157,10 @@ def _format_place(block: Block) -> str:
 
 
 def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause: bool) -> list[str]:
-    """Return a line that counts the cause's stacks or updates that have no example, if one is needed.
+    """Return a line such as `... and 195 more stacks.` to follow the examples of one kind of change.
 
-    Stacks are also named, unless the cause is drift or an acceptance: `format_more_edits` names those edits.
+    The list is empty if no such line is needed. The line also names the stacks, unless the change is drift or
+    an acceptance, because `format_more_edits` names those edits.
     """
     entries = [block.first for block in examples]
     shown = {(entry.account, entry.region, entry.stack) for entry in entries if entry.stack}

@@ -73,7 +73,7 @@ def format_digest(document: AlertDocument) -> list[str]:
 
 
 def describe_ended_edit(titles: Sequence[str], actions: Collection[DigestAction], reason: str) -> str:
-    """Return `has ended: TITLE; REASON` for an edit whose findings have closed.
+    """Return the digest's text for an edit whose findings have closed: `has ended: TITLE; REASON`.
 
     An accepted or ignored edit gets no `has ended`, because its value is still live.
     """
@@ -98,7 +98,11 @@ def _build_edit_key(line: AlertDigestLine) -> EditKey:
 
 
 def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
-    """Format `LOW  Queue (AWS::SQS::Queue jobs) in Shop: tag Cost was added; by role Tagger, TIME`."""
+    """Return the digest's lines about one edit: a summary, the changed fields and the finding ids.
+
+    The summary reads like `LOW  Queue (AWS::SQS::Queue jobs) in Shop: tag Cost was added; by role Tagger,
+    found TIME`.
+    """
     first = lines[0]
     stacks = _join_first(first.stacks, first.stack_count)
     period = _format_found(lines)
@@ -159,7 +163,10 @@ def _format_summary(lines: Sequence[AlertDigestLine]) -> str:
 
 
 def _format_detail(line: AlertDigestLine) -> str:
-    """Return the detail line for one finding of an edit, which adds to the shared title."""
+    """Return the indented digest line for one of the several findings of an edit.
+
+    It shows the finding's changed fields, or else its own sentence or its property's path.
+    """
     if line.fields:
         return "; ".join(line.fields)
     if line.section != "ends" and not line.omits_property:
@@ -189,7 +196,10 @@ def _join_first(names: list[str], total: int) -> str:
 
 
 def _format_counts(line: AlertDigestLine) -> str:
-    """Format `changed 3 times and undone once`. A single change of each finding needs no count."""
+    """Return how often a digest line's findings changed, such as `changed 3 times and undone once`.
+
+    If the same thing happened once to each finding, the result is "", or `undone` for an undo.
+    """
     if sum(line.counts.values()) == line.finding_count and len(line.counts) == 1:
         is_attributed_undo = line.section == "authors" and line.title
         if "undone" in line.counts or is_attributed_undo:  # Whoever is named next made the undo.

@@ -134,9 +134,10 @@ class DigestMessage:
     def _find_leading_problem(
         self, lines: Sequence[Line], severity: SeverityLevel | None
     ) -> ProblemGroup | None:
-        """Return the problem that the subject names, or None if no problem outranks the leading line.
+        """Return the problem, such as a failed scan, that the digest's subject names instead of a finding.
 
-        `lines` has that line, if there is one, and `severity` is the severity that it would give the subject.
+        The result is None if there is no problem, or if the most important digest line matters more. `lines`
+        has that line, if there is one, and `severity` is the severity that it would give the subject.
         """
         if not self.problems:
             return None
@@ -173,10 +174,10 @@ class DigestMessage:
     def _list_headlines(
         self, lines: Sequence[AlertDigestLine], problem: ProblemGroup | None
     ) -> list[Headline]:
-        """List candidate headlines for the subject, from the most detailed to the shortest.
+        """List the candidates for the text of the digest's subject, from the most detailed to the shortest.
 
-        Each names the problem or else the first line. The longer ones add where it is, and how many critical
-        findings are open.
+        Each describes `problem` if there is one, or else the first of `lines`. The longer candidates add the
+        resource or stack, and how many critical findings are open.
         """
         text = "no changes"
         places = [""]
@@ -272,9 +273,9 @@ def _format_stacks(stacks: Sequence[StackId], labels: Mapping[StackId, str]) -> 
 
 
 def _summarize_line(line: AlertDigestLine) -> str:
-    """Return the words about a line in the subject.
+    """Return what the digest's subject says about its most important line, such as `still open: TITLE`.
 
-    They quote only Driftwarden's own sentence about the finding. Principals' names and the reasons for
+    The text quotes only Driftwarden's own sentence about the finding. Principals' names and the reasons for
     acceptances are left out, because an attacker can choose those.
     """
     if "stackDeleted" in line.counts:
@@ -296,7 +297,10 @@ def _summarize_line(line: AlertDigestLine) -> str:
 
 
 def _list_places(line: AlertDigestLine) -> list[str]:
-    """List the ways to say where a line's findings are, such as `Queue in Shop` and `Queue`."""
+    """List how the digest's subject can say where a line's findings are, from the longest to the shortest.
+
+    For example, `Queue in Shop` and then `Queue`. The caller uses the first that fits.
+    """
     if "stackDeleted" in line.counts:
         return [""]
     if line.stack_count > 1:

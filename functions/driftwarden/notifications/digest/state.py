@@ -85,7 +85,7 @@ class DigestState(VersionedModel):
         return self.recipients.get(name, RecipientLog())
 
     def update_recipient(self, name: str, **fields: object) -> "DigestState":
-        """Return the state with other values in a recipient's log."""
+        """Return a copy of the state in which these fields of one recipient's `RecipientLog` are replaced."""
         log = self.get_recipient(name).model_copy(update=fields)
         return self.model_copy(update={"recipients": self.recipients | {name: log}})
 

@@ -97,7 +97,10 @@ def _classify_change(finding: TrackedFinding, *, was_open: bool) -> UpdateKind:
 
 
 def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints]) -> FindingHistory:
-    """Return a copy of the history with the delivered fingerprints recorded by sink name.
+    """Return a copy of the finding history that records what each sink, such as EventBridge, has received.
+
+    A fingerprint is a short text for the state in which a finding was sent. Storing it keeps the next scan
+    from sending the same state again.
 
     Args:
         history: The history to copy.
@@ -135,7 +138,11 @@ def _is_open(fingerprint: str) -> bool:
 
 
 def _build_unlisted_finding(tracked: TrackedFinding, document: ScanReport) -> Finding:
-    """Describe a closed or scan-health finding, which the report does not list."""
+    """Build a `Finding` from the finding history, for a closed finding or a failed or incomplete scan.
+
+    The scan's report lists neither. The severity's explanation is replaced with why the finding closed, or
+    with what went wrong in the scan.
+    """
     reason = tracked.end_reason or tracked.state.value
     if tracked.is_open and tracked.logical_id == COVERAGE_GAP_ID:
         reason = f"{document.summary.not_compared:,} resources were not fully compared"
