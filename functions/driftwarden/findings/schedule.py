@@ -99,10 +99,11 @@ def _find_next_expiry(scan: IndexedScan) -> str:
 
 
 def _may_have_missed_edit(before: FindingHistory, document: ScanReport) -> bool:
-    """Return whether a failed read may have missed a recent edit, so that a full scan must follow soon.
+    """Return whether this scan may have missed a recent edit, so that a full scan must follow soon.
 
-    A partial scan runs because something was written, so any failed read counts. A full scan counts only if
-    it was itself a retry, and the failure is temporary.
+    A partial scan runs because something was written, so any failed read counts, and so does a reset
+    snapshot. A full scan counts only if it was itself a retry (forced by `_NEEDS_FULL_SCAN`), and a read
+    failed with a temporary error.
     """
     gaps = [gap for resource in document.resources for gap in list_open_gaps(resource)]
     if document.is_partial:
@@ -141,9 +142,10 @@ def _needs_confirmation(history: FindingHistory, finding: TrackedFinding) -> boo
 
 
 def _was_scan_useful(before: FindingHistory, after: FindingHistory) -> bool:
-    """Return whether an event scan was useful, so that it does not count toward `MAX_QUIET_SCANS`.
+    """Return whether a scan that a change event started is exempt from the rate limit `MAX_QUIET_SCANS`.
 
-    It was if an alert was waiting for CloudTrail, or if a finding opened, changed or closed and may alert.
+    The scan is exempt if an alert was waiting for CloudTrail, or if a finding opened, changed or closed and
+    may alert.
     """
     if any(awaits_author(before, finding) for finding in before.findings):
         return True
@@ -156,7 +158,10 @@ def _was_scan_useful(before: FindingHistory, after: FindingHistory) -> bool:
 
 
 def _is_anonymous_repeat(history: FindingHistory, finding: TrackedFinding) -> bool:
-    """Return whether the finding's last change went to the digest, and nobody is named for this change."""
+    """Return whether a finding's previous change went to the digest, and its new change has no known author.
+
+    Such a change is probably routine again, so it does not exempt its scan from `MAX_QUIET_SCANS`.
+    """
     sent = history.sent.alerts.get(finding.revisions.id)
     author = finding.attribution.author
     has_writer = author is not None and bool(author.writers)
@@ -164,7 +169,11 @@ def _is_anonymous_repeat(history: FindingHistory, finding: TrackedFinding) -> bo
 
 
 def _get_day_number(history: FindingHistory, time: datetime) -> float:
-    """Count days that start at a time derived from the stack, which spreads the scans over the day."""
+    """Return the number of the 24-hour period that contains `time`. Each period needs one full scan.
+
+    The periods start at a time of day that is derived from the stack's account, region and name, so that the
+    full scans of a fleet do not all run at midnight.
+    """
     day = FULL_SCAN_INTERVAL.total_seconds()
     region_offset = zlib.crc32(ascii((history.account, history.region)).encode())
     slot = zlib.crc32(ascii(history.stack).encode())

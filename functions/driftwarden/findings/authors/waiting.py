@@ -21,7 +21,7 @@ _HOURLY_INTERVAL: Final = timedelta(minutes=75)
 
 
 def can_wait_for_author(revision: Revision, before: FindingHistory, scan: IndexedScan) -> bool:
-    """Return whether CloudTrail can still change the author, and the next scan is soon enough to wait for.
+    """Return whether an alert may wait for the next scan, because CloudTrail may yet show another author.
 
     That can be so even if a person is already named, because another writer may still appear. Scans must
     normally be at least hourly. Two stricter conditions keep an alert from waiting for a second hour:
@@ -50,7 +50,11 @@ def can_wait_for_author(revision: Revision, before: FindingHistory, scan: Indexe
 
 
 def is_trail_record_late(revision: Revision, now: datetime) -> bool:
-    """Return whether CloudTrail may simply not have delivered the edit yet, or was not searched yet."""
+    """Return whether a revision's author may still be found, because it is too early to tell.
+
+    That is so if the lookup was postponed, or if CloudTrail shows no write yet and the change was seen less
+    than `EVENT_HISTORY_LAG` ago.
+    """
     if revision.author is None:
         return False
     if revision.author.is_postponed:

@@ -84,7 +84,10 @@ def track_coverage(history: FindingHistory, scan: IndexedScan) -> FindingHistory
 
 
 def _get_comparable_coverage(history: FindingHistory, scan: IndexedScan) -> Mapping[str, str]:
-    """Return the earlier coverage, or nothing if a new release or the stack's deletion explains any loss."""
+    """Return the record of what earlier scans compared, or {} if no loss of coverage should be announced.
+
+    Nothing is announced if the stack was deleted, or if Driftwarden was upgraded and the stack is unchanged.
+    """
     # Another release can name other gaps. They are no loss unless the stack changed too.
     is_only_upgrade = (
         history.coverage_release != __version__ and history.revision == scan.inputs.stack_revision
@@ -100,7 +103,10 @@ def _iter_loss_notices(
     findings: Sequence[Finding],
     redactor: Redactor,
 ) -> Iterator[Notice]:
-    """Yield a low notice for paths where a stored hash still reveals edits, and a high one for the rest."""
+    """Yield up to two notices that name the paths of a resource that are no longer compared.
+
+    Paths where a stored hash of the live value still reveals edits get a low notice, and the rest a high one.
+    """
     for is_hashed, paths in group_by(lost, lambda path: _is_hashed(path, resource, findings)).items():
         names = [f"{resource.logical_id}:{format_path(path)}".rstrip(":") for path in paths]
         listed = join_names(names, _MAX_NAMED_PATHS)
@@ -154,7 +160,11 @@ def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> di
 
 
 def _find_declared(value: Any, path: PropertyPath) -> PropertyPath | None:
-    """Return the path up to a text such as a JSON document, or None if it leads to an undeclared field."""
+    """Return the part of `path` that exists in the declared properties (`value`).
+
+    A path that leads into a string, such as a JSON document, is cut at that string. The result is None for a
+    nested field that is not declared. A top-level property is returned even if it is not declared.
+    """
     for length, step in enumerate(path):
         if isinstance(value, str):
             return path[:length]
@@ -173,10 +183,10 @@ def _iter_children(value: Any) -> Iterator[tuple[str | int, Any]]:
 
 
 def encode_coverage(record: ResourceState, gaps: Mapping[PropertyPath, str]) -> str:
-    """Return a resource's `coverage` text, such as `+1a2b3c-4d5e6f`.
+    """Encode which paths of a resource were compared, as a short text such as `+1a2b3c-4d5e6f`.
 
-    It has a hash for each declared path, optional property and collection of children. The hash follows `-`
-    if the path is in `gaps` (not compared), and otherwise `+`.
+    The text has a hash for each declared path, optional property and collection of child resources. The hash
+    follows `-` if the path is in `gaps` (not compared), and otherwise `+`.
     """
     undeclared = dict.fromkeys(select_reader(record).optional_properties)
     if parent := find_parent_type(record.resource_type):

@@ -25,7 +25,11 @@ _Gaps: TypeAlias = dict[str, ResourceResult]
 
 
 def track_faults(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with the faults of a scan. Call it after `track_lost_watch`."""
+    """Return the history with this scan's failures that other stacks can share, such as an SQS outage.
+
+    A stored failure is dropped once a scan shows that it is gone. Call this after `track_lost_watch`, because
+    each failure copies the updated `failed_scans`.
+    """
     faults = {name: fault for name, fault in history.faults.items() if _may_remain(fault, document)}
     for found, gaps in _group_gaps(document).items():
         fault = _continue_fault(history.faults.get(found.name), gaps, document)
@@ -37,7 +41,10 @@ def track_faults(history: FindingHistory, document: ScanReport) -> FindingHistor
 
 
 def _group_gaps(document: ScanReport) -> dict[Fault, _Gaps]:
-    """Return the gaps of each fault of a scan."""
+    """Group what a scan could not compare by its shared cause (`Fault`), such as "sqs is unavailable".
+
+    Failures that are specific to this stack are left out. A fault that stopped the whole scan maps to {}.
+    """
     if document.error and document.error.fault:
         return {Fault(document.error.fault): {}}
     faults: dict[Fault, _Gaps] = defaultdict(dict)
@@ -50,7 +57,7 @@ def _group_gaps(document: ScanReport) -> dict[Fault, _Gaps]:
 
 
 def _may_remain(fault: StackFault, document: ScanReport) -> bool:
-    """Return whether a stored fault may still exist, although this scan did not report it.
+    """Return whether a stored failure, such as an SQS outage, may persist although the scan did not hit it.
 
     A partial scan does not read everything. A failed scan reads no resource, and may have stopped before the
     request that had the fault.
@@ -73,7 +80,10 @@ def _continue_fault(previous: StackFault | None, gaps: _Gaps, document: ScanRepo
 
 
 def _add_revision(fault: StackFault, added: list[ResourceResult], document: ScanReport) -> StackFault:
-    """Return the fault with a new revision, and this scan's error or new gaps as its example."""
+    """Return a `StackFault` with its revision increased, because it is new or affects more values.
+
+    Its example for alerts becomes the scan's error, or else a sentence that names the `added` resources.
+    """
     by_id = {resource.logical_id: resource for resource in added}
     resources = list(by_id.values())[:_MAX_RESOURCES]
     if document.error:

@@ -40,7 +40,10 @@ def track_lost_watch(history: FindingHistory, document: ScanReport) -> FindingHi
 
 
 def _has_read_nothing(document: ScanReport) -> bool:
-    """Return whether all resources were unreadable. A stack with only one is just an incomplete scan."""
+    """Return whether a scan tried to read at least two resources, and could read none of them.
+
+    If a stack's only resource is unreadable, that is reported as an incomplete scan instead.
+    """
     resources = [r for r in document.resources if r.outcome not in (Outcome.SKIPPED, Outcome.NOT_SUPPORTED)]
     return len(resources) > 1 and all(map(_is_unread, resources))
 

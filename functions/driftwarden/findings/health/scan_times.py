@@ -52,9 +52,10 @@ def _is_conclusive(document: ScanReport) -> bool:
 
 
 def _find_recheck_time(history: FindingHistory, document: ScanReport) -> datetime | None:
-    """Return when to check again that changes which were attributed to a stack update were not edits.
+    """Return when to scan again, to verify that changes blamed on a stack update were not edits.
 
-    None if there are no such changes. Only a conclusive full scan clears the old time.
+    The result is None if there are no such changes. The stored time is discarded only by a full scan that
+    would have shown an edit (`_is_conclusive`).
     """
     times = list(map(parse_optional_timestamp, document.side_effects.values()))
     if document.is_partial or not _is_conclusive(document):
@@ -63,7 +64,11 @@ def _find_recheck_time(history: FindingHistory, document: ScanReport) -> datetim
 
 
 def _track_read_times(history: FindingHistory, document: ScanReport) -> dict[str, datetime | None]:
-    """Return the start of the last scan that compared each resource, by logical id."""
+    """Return the updated `read_at`: for each resource, the start of the last scan that compared it.
+
+    CloudTrail is searched for an edit's author from that time on. A resource keeps its earlier time if this
+    scan may have missed an edit of it. A full scan stores its own time once, under `OTHER_RESOURCES`.
+    """
     if not _is_conclusive(document):
         return history.read_at
 

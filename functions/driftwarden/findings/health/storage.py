@@ -20,7 +20,7 @@ from driftwarden.reports.document import ScanReport
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Storage:
-    """A kind of stored object without which scans miss edits.
+    """A kind of S3 object that scans depend on, such as snapshots, with the texts that report its failure.
 
     Attributes:
         key: The `Problem.key`, and its entry in `FindingHistory.failed_storage`.
@@ -90,13 +90,13 @@ def track_storage(history: FindingHistory, document: ScanReport, errors: Storage
 
 
 def has_failed(history: FindingHistory, storage: Storage) -> bool:
-    """Return whether a scan could not use a kind of object, and no full scan has used it since."""
+    """Return whether a scan failed to use a kind of S3 object, and no full scan has succeeded since."""
     # A problem from before version 0.12.0 has no such entry until a scan tries that kind of object again.
     return storage.key in history.failed_storage or has_problem(history, storage)
 
 
 def has_problem(history: FindingHistory, storage: Storage) -> bool:
-    """Return whether the failure to use this kind of object has lasted, so that its problem is open."""
+    """Return whether a `Problem` is open because scans repeatedly failed to use this kind of S3 object."""
     return any(problem.key == storage.key and not problem.ended_at for problem in history.problems)
 
 

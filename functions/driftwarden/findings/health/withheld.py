@@ -19,9 +19,11 @@ from driftwarden.reports.document import Notice, ScanReport
 
 
 def track_withheld_reads(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with a notice for each resource that has a withheld read for the first time.
+    """Queue one notice for each resource that is not fully compared because scans may not read its data.
 
-    Call it after `track_coverage`, whose notice is enough if an earlier scan could read the value.
+    For example, the scanner's role may not decrypt a function's variables. The returned history remembers the
+    resource, so that the notice is not repeated. Call this after `track_coverage`, whose notice is enough if
+    an earlier scan could read the value.
     """
     if document.error or document.during_deploy or history.ref.is_placeholder:
         return history

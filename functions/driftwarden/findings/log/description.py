@@ -55,7 +55,10 @@ _OUTCOMES: Final = {
 
 
 class Actor(NamedTuple):
-    """Who acted, such as `probably by bob`, and how far that name can be trusted. Empty if nobody acted."""
+    """Who caused a log event, such as `probably by bob`, and how far that name can be trusted.
+
+    Both fields are empty if the event names nobody.
+    """
 
     text: str = ""
     source: Literal["verified", "self-reported", "reported", ""] = ""
@@ -68,7 +71,10 @@ class Actor(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class EventEntry:
-    """The events of one resource and moment that differ only in their finding."""
+    """Log events that are shown as one line, because they differ only in the finding that they are about.
+
+    For example, one API call changes three properties of a queue, which logs three `opened` events.
+    """
 
     events: Sequence[FindingEvent]
 
@@ -83,7 +89,7 @@ class EventEntry:
 
     @property
     def is_scan_health(self) -> bool:
-        """Whether it is about a failed or incomplete scan, instead of an edit."""
+        """Whether the events are about a failed or incomplete scan, instead of an edit."""
         return self.first.logical_id in (SCAN_FAILURE_ID, COVERAGE_GAP_ID)
 
     @property
@@ -96,7 +102,10 @@ class EventEntry:
 
     @property
     def edit_title(self) -> str:
-        """What the findings are, such as `versioning is disabled`. An old event has only its path."""
+        """One title for the events' findings, such as `versioning is disabled`.
+
+        Earlier releases logged no title, so their events are described as `drift of PATH`.
+        """
         return summarize_edit(
             event.title or f"drift of {event.path or 'the resource'}" for event in self.events
         )
@@ -139,7 +148,11 @@ class EventEntry:
 
     @property
     def time_label(self) -> str:
-        """`found` or `seen` if the time is that of a scan, and could be mistaken for the time of the edit."""
+        """The word to show with the event's time: `found`, `seen` or "".
+
+        An event that names who made or undid an edit has the time of the scan. Without the word, a reader
+        would take that for the time at which the person acted.
+        """
         if self.first.actor and self.first.event in _FOUND_EVENTS:
             return "found"
         if self.first.actor and self.first.event in (EventType.ATTRIBUTED, EventType.ENDED):
@@ -156,7 +169,7 @@ class EventEntry:
 
     @property
     def details(self) -> list[str]:
-        """The ignore rule, the deadline, the plan and the execution, as far as the event has them."""
+        """Extra phrases to show: the ignore rule, expiry, revert plan, and how to verify who decided."""
         event = self.first
         details = []
         if event.ignore_rule:
@@ -203,7 +216,7 @@ def sort_events(events_by_object: Mapping[LogObject, Sequence[FindingEvent]]) ->
 
 
 def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:
-    """Group events into entries, in the order of each entry's first event."""
+    """Group the events that are shown as one line (`EventEntry`), in the order of each group's first."""
     return [EventEntry(group) for group in group_edits(events, _build_edit_key)]
 
 
@@ -220,7 +233,10 @@ def quote_name(name: str) -> str:
 
 
 def _build_edit_key(event: FindingEvent) -> EditKey:
-    """Return an event's grouping key. It omits the severity rule, as one step can cover several edits."""
+    """Return the key by which events are grouped into one `EventEntry`.
+
+    The key omits the severity rule, because one action, such as an approval, can cover different edits.
+    """
     outcome = (event.event, event.actor, event.reason)
     details = (event.ignore_rule, event.expires, event.plan_id, event.execution, event.mark)
     context = (event.stack_id, event.logical_id, event.occurred_at, outcome, details)

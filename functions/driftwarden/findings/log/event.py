@@ -113,7 +113,11 @@ class FindingEvent(VersionedModel, StackFieldsMixin):
         return self.event is EventType.ENDED or (self.event is EventType.ATTRIBUTED and bool(self.reason))
 
     def upgrade(self) -> Self:
-        """Return the event with the fields that a line of an earlier release lacks. The log is immutable."""
+        """Return the event in the current format, if an earlier release logged it.
+
+        A short finding id is replaced by the full id, and `is_end_by_revert` is derived from the reason. This
+        happens on each read, because stored log objects are never rewritten.
+        """
         update: dict[str, object] = {}
         if is_short_id(self.finding_id):
             update["finding_id"] = compute_finding_id(self.stack_id, self.logical_id, self.path)

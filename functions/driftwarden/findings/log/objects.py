@@ -41,7 +41,7 @@ class LogObject:
         return build_log_key(self.prefix, self.day, self.stack, self.name)
 
     def load(self, bucket: ReportBucket) -> list[FindingEvent]:
-        """Read the object's events. Raises like `download`."""
+        """Download the object and return its valid events. Raises `PublishError` if s3:GetObject fails."""
         return list(self.parse(self.download(bucket)))
 
     def download(self, bucket: ReportBucket) -> bytes:
@@ -75,7 +75,7 @@ class LogObject:
 
 
 def write_events(bucket: ReportBucket, prefix: str, stack: StackId, bodies: Mapping[str, str]) -> None:
-    """Create an object for each body, which is keyed by `{day}/{name}`, unless the object exists.
+    """Write each of `bodies` (JSON Lines by `{day}/{name}`) as a log object, unless that object exists.
 
     Raises:
         PublishError: s3:PutObject failed.

@@ -29,7 +29,10 @@ _NO_LAST_DAY: Final = "~"
 
 
 class Period(NamedTuple):
-    """Two inclusive timestamp prefixes. `2026-01-31` includes that whole day, and "" sets no limit."""
+    """The time range of a search, from `since` to `until`, both inclusive.
+
+    Each is a timestamp or the start of one: `2026-01-31` includes that whole day, and "" sets no limit.
+    """
 
     since: str
     until: str
@@ -54,7 +57,9 @@ class Period(NamedTuple):
         return is_late_enough and self.ends_after(format_timestamp(timeline.found_at))
 
     def describe(self, bucket: ReportBucket) -> str:
-        """Return `from 2026-01-01 to today`. Events expire, so the text says if the log starts later.
+        """Return the period in words, such as `from 2026-01-01 to today`.
+
+        Old events expire, so the text says so if the oldest remaining event is later than the period's start.
 
         Raises:
             PublishError: s3:ListBucket failed.
@@ -72,9 +77,10 @@ class Period(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LogReader:
-    """Reads the log without a limit. The methods raise PublishError if s3:ListBucket fails.
+    """Loads all events of a period from the event log, however many there are.
 
-    An object that cannot be read is named in `RecentEvents.omitted`.
+    The methods raise `PublishError` if s3:ListBucket fails. An object that cannot be read is named in
+    `RecentEvents.omitted`.
 
     Attributes:
         unlogged: The stacks whose finding history may have pending events.
@@ -88,7 +94,7 @@ class LogReader:
     earlier: RecentEvents | None = None
 
     def load_events(self, period: Period) -> RecentEvents:
-        """Return the events of the period's days, and the pending events of any day."""
+        """Return the logged events of the period's days, and all events still queued in histories."""
         log = RecentEvents(first_day=period.first_day)
         if self.earlier:  # Keep them all, so that a wider search after this one need not read them again.
             log.bodies |= self.earlier.bodies

@@ -53,7 +53,10 @@ class EventCache(VersionedModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogListing:
-    """The newest objects of the log, newest first. See `RecentEvents` for the other fields."""
+    """The newest S3 objects of the event log, newest first, listed but not yet downloaded.
+
+    The fields other than `objects` say what is missing, as in `RecentEvents`.
+    """
 
     first_day: str
     objects: list[LogObject]
@@ -68,7 +71,7 @@ class LogListing:
 
 @dataclass(slots=True, kw_only=True)
 class RecentEvents:
-    """The newest events since `first_day`.
+    """The events that were loaded from the log, from `first_day` on, and what could not be loaded.
 
     Attributes:
         has_older: The period has more objects than the limits allow.
@@ -125,7 +128,10 @@ def list_recent_objects(bucket: ReportBucket, today: date) -> LogListing:
 def load_recent_events(
     bucket: ReportBucket, listing: LogListing, cached: Mapping[str, str], earlier: RecentEvents | None = None
 ) -> RecentEvents:
-    """Load up to `MAX_BYTES` of events. `read_objects` explains `cached` and `earlier`."""
+    """Download and parse the newest objects of a listing, up to `MAX_BYTES` in total.
+
+    Bodies in `cached` (by S3 key) are not downloaded again, and objects in `earlier` are not parsed again.
+    """
     recent = RecentEvents(
         first_day=listing.first_day,
         has_older=listing.has_older,
@@ -174,7 +180,10 @@ def read_objects(
 
 
 def _list_newest(bucket: ReportBucket, prefix: str, days: Sequence[str]) -> list[LogObject]:
-    """List all objects of `days`, which are newest first, or at least the newest `MAX_OBJECTS` + 1."""
+    """List the log objects of `days` (newest day first), skipping older days if the log is long.
+
+    A long log is listed day by day, until there are more than `MAX_OBJECTS` objects.
+    """
     objects = list(islice(list_log(bucket, prefix, days[-1], days[0]), MAX_LISTED_AT_ONCE))
     if len(objects) < MAX_LISTED_AT_ONCE:
         return objects

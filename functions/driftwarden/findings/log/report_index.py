@@ -27,7 +27,7 @@ from driftwarden.wording.display import get_sides
 
 
 class _Source(NamedTuple):
-    """The report that has one value of a finding. `key` is empty if the log names no report."""
+    """Says which scan report has one value of a finding. `key` is its S3 key, or "" if none was logged."""
 
     stack: StackId
     key: str
@@ -41,7 +41,11 @@ class _Reported(NamedTuple):
 
 
 class ReportIndex:
-    """The redacted physical ids and values of edits, in memory. A value is searched, but never shown."""
+    """An in-memory cache of the physical ids and values of past edits, read from their scan reports.
+
+    The event log has neither, so a search of the log needs this index. Both are redacted, and the values are
+    only searched, never shown.
+    """
 
     def __init__(self) -> None:
         self._reported: dict[_Source, _Reported] = {}
@@ -71,7 +75,11 @@ class ReportIndex:
             yield from (item.physical_id, item.values)
 
     def get_write(self, event: FindingEvent) -> ChangeActor | None:
-        """Return the API call behind an event's author, with its time and operation, if a report has it."""
+        """Return the API call that made an event's edit, with its time and operation, from a loaded report.
+
+        The result is None for a closure, or if the report is not loaded or names another author than the
+        event.
+        """
         item = self._reported.get(_locate(event))
         if item and item.write and item.write.summary == event.actor and not event.is_closure:
             return item.write
@@ -98,7 +106,10 @@ class ReportIndex:
 
 
 def _list_sources(timeline: EditTimeline) -> list[_Source]:
-    """Return the source of each value of an edit, oldest first. A failed or incomplete scan has no value."""
+    """List the scan reports that have the values of an edit, oldest first.
+
+    The list is empty if the timeline is about a failed or incomplete scan.
+    """
     first = timeline.events[0]
     if not first.resource_type:
         return []

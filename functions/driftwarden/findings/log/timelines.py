@@ -21,7 +21,10 @@ from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 
 
 class EditState(StrEnum):
-    """The state of an edit according to its last events. `ENDED` is any closure not listed before it."""
+    """The state of an edit according to its last log events.
+
+    `ENDED` means that its finding closed without being accepted, ignored or reverted.
+    """
 
     OPEN = "open"
     ACCEPTED = "accepted"
@@ -62,10 +65,10 @@ class EditTimeline:
 
     @property
     def made(self) -> FindingEvent | None:
-        """The event that represents the edit, with its severity and who made it.
+        """The event whose severity and author are shown for the whole edit, or None if `values` is empty.
 
-        That is the latest of `values`. Once the state is reverted or ended, it is the first of the most
-        severe.
+        While the edit is live, that is the event of its latest value. Once it is reverted or has ended, it is
+        the event of its most severe value, and the earliest in a tie.
         """
         if self.state.is_over:
             return min(self.values, key=rank_event, default=None)
@@ -98,7 +101,7 @@ class EditTimeline:
                 self._set_state(EditState.REVERTED, event)
 
     def is_followed_by(self, event: FindingEvent) -> bool:
-        """Return whether an event of the same finding shows that the edit was made again."""
+        """Return whether this edit is over, and a later event of its finding starts a new edit's timeline."""
         if not (self.state.is_over and self.closed):
             return False
         # The gate scans the stack itself, so it can find an edit before a scanner does.
@@ -157,7 +160,11 @@ def build_timelines(events: Sequence[FindingEvent]) -> list[EditTimeline]:
 
 
 def _split_at_closures(events: Sequence[FindingEvent]) -> list[EditTimeline]:
-    """Split one finding's events each time that it reopens. A decision or outcome stays with its request."""
+    """Split one finding's events into timelines, with a new timeline each time that the finding reopens.
+
+    The approval, rejection or result of a revert request goes into the timeline that has the request, even if
+    the finding has reopened since.
+    """
     timelines = [EditTimeline()]
     by_plan: dict[str, EditTimeline] = {}
     for event in events:

@@ -41,7 +41,7 @@ class AuthorQuery:
     Attributes:
         after: Start of the last scan that did not show the value. If None, the search starts at the last
             stack update.
-        seen_at: When a scan first showed it.
+        seen_at: When a scan first showed the value.
         scalar_hashes: Hashes of each way to write a scalar value, or of the scalars in a list or map. Empty
             for a masked value.
         is_removed: The property or element no longer exists.
@@ -50,8 +50,9 @@ class AuthorQuery:
         added: Hashes of the parts of the value that the expected value lacks (see `queries.py`).
         removed: If no part was added, hashes of the parts that only the expected value has.
         is_policy: `added` and `removed` describe policy statements.
-        skipped_after: For a revision that does not follow the one that it replaced: when that one was
-            released. A revision that was registered since then may have been copied.
+        skipped_after: Set if the value skips a version, as when the task definition `web:8` replaces `web:6`.
+            It is when `web:6` was released. The search goes back that far, because `web:8` may be a copy of
+            `web:7`, which no scan has shown.
     """
 
     after: OptionalTime = None
@@ -66,11 +67,22 @@ class AuthorQuery:
     skipped_after: OptionalTime = None
 
     def starts_before(self, event_time: str) -> bool:
-        """Return whether CloudTrail's `eventTime`, which can be malformed, is later than `after`."""
+        """Return whether the searched period starts (at `after`) before the time of an API call.
+
+        The call was then made after the start of the last scan that did not show the value. `event_time` is
+        CloudTrail's `eventTime`, such as `2025-01-31T08:15:00Z`. The times are compared as text, so that a
+        malformed `event_time` cannot raise. If `after` is None, the period has no start, and the result is
+        True unless `event_time` is empty.
+        """
         return format_optional_timestamp(self.after) < event_time
 
     def ends_before(self, event_time: str) -> bool:
-        """Return whether CloudTrail's `eventTime` is later than `seen_at`."""
+        """Return whether the searched period ends (at `seen_at`) before the time of an API call.
+
+        A scan had then already seen the value, so the call can at most have repeated it. `event_time` is
+        CloudTrail's `eventTime`. The times are compared as text, so that a malformed `event_time` cannot
+        raise.
+        """
         return format_timestamp(self.seen_at) < event_time
 
 
@@ -111,7 +123,7 @@ class Writer:
 
     @property
     def name(self) -> str:
-        """For example `role Release` for automation, and `alice (role Admin)` or `alice` for a person."""
+        """The name to show: `role Release` for an automated role, else `alice (role Admin)` or `alice`."""
         if self.is_tool:
             return f"role {self.role}"
         return self.to_actor().name
@@ -159,7 +171,7 @@ class Author:
 
     @property
     def confirmed_role(self) -> str:
-        """The role if it is confirmed, otherwise ""."""
+        """The automated role that CloudTrail confirms as the value's only writer, or ""."""
         if self.state is AuthorState.CONFIRMED:
             return self.role
         return ""
@@ -201,7 +213,11 @@ class Author:
 
     @property
     def predates_scans(self) -> bool:
-        """Whether the first scan of the resource already showed the value. False once the result is final."""
+        """Whether the value was already live when its resource was first scanned.
+
+        That is read from `query`, so the property is always False once the lookup is final and has no
+        `query`.
+        """
         return self.query is not None and not self.query.after
 
     def explain_missing(self, *, is_recent: bool, is_initial: bool = False) -> MissingAuthor | None:
@@ -225,7 +241,7 @@ class Author:
 
     @property
     def description(self) -> str:
-        """For example `role Release (confirmed)`, or `unknown, because event history shows no write`."""
+        """The author in words, such as `role Release (confirmed)` or `unknown, because ...`."""
         if self.confirmed_role:
             return f"role {self.role} (confirmed)"
         text = f"unknown, because {self.doubt}"

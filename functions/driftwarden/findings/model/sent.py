@@ -53,7 +53,10 @@ class SentAlert:
 
     @property
     def awaits_closure(self) -> bool:
-        """Whether subscribers were last told that the finding is open, and not only in the digest."""
+        """Whether subscribers need a message when the finding closes, because an alert said that it is open.
+
+        A finding that was only listed in the digest needs no such message.
+        """
         return self.is_open and not self.is_digest_only
 
     def has_outdated_id(self, masked_id: str) -> bool:
@@ -98,7 +101,7 @@ class Incident(LenientModel):
     members: list[IncidentMember]
 
     def merge(self, later: Self) -> Self:
-        """Return the `later` incident of the same name, with the members of both."""
+        """Return `later`, a newer record of this incident, with this record's `members` added to its own."""
         members = {(member.stack, member.id): member for member in (*self.members, *later.members)}
         return later.model_copy(update={"members": list(members.values())})
 
@@ -134,7 +137,10 @@ class SentLog(LenientModel):
     claimed_at: OptionalTime = None
 
     def forget(self, names: Collection[str]) -> Self:
-        """Return the log without what any route or sink has received under these ids and finding keys."""
+        """Return a copy without the delivery records of some findings, for SNS topics, chat and sinks.
+
+        `names` has both the `Revisions.id` and the key of each finding, because sinks are recorded by key.
+        """
 
         def omit(entries: Mapping[str, object]) -> dict[str, object]:
             return {name: entry for name, entry in entries.items() if name not in names}

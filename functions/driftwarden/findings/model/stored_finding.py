@@ -32,7 +32,11 @@ _PARTS: Final[dict[str, Any]] = {
 
 
 def _add_parts(content: Any) -> Any:
-    """Give each part the whole stored object. It reads its own keys, and ignores the others."""
+    """Prepare a finding's flat JSON object to be parsed into nested groups of fields, such as `timeline`.
+
+    The whole object is repeated under the name of each group. A group reads its own keys and ignores the
+    rest.
+    """
     if isinstance(content, TrackedFinding):
         return content
     if not isinstance(content, dict):

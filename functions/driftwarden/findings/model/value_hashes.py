@@ -19,7 +19,11 @@ _SHOWN_HASH_DIGITS: Final = 32
 
 
 def identify_value(finding: Finding) -> str:
-    """Return the `TrackedFinding.live_hash` of a finding. The keyed hash tells masked values apart."""
+    """Return the hash of a finding's live value, by which a later scan notices another edit.
+
+    The redacted value is hashed. All masked secrets look the same there, so for a masked value, the keyed
+    hash (HMAC) of the real value is appended if the finding has one.
+    """
     value_hash = hash_shown_value(finding.live)
     if finding.is_masked:
         _, _, keyed_hash = finding.value_hash.partition(":")
@@ -33,7 +37,10 @@ def has_keyed_hash(value_hash: str) -> bool:
 
 
 def has_redacted_value(value_hash: str, finding: Finding) -> bool:
-    """Return whether `value_hash` is of the finding's live value, ignoring any masked secrets in it."""
+    """Return whether `value_hash`, from `identify_value`, matches the finding's redacted live value.
+
+    Two values that differ only in a masked secret both match.
+    """
     return value_hash.startswith(hash_shown_value(finding.live))
 
 

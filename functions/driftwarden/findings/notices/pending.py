@@ -43,7 +43,11 @@ def track_notices(before: FindingHistory, history: FindingHistory, scan: Indexed
 
 
 def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[Notice]) -> list[Notice]:
-    """List the unsent notices, most severe first."""
+    """List the notices to send, most severe first: those already queued, and the scan's new notices.
+
+    A notice is added if the stack has just been deleted. If that notice is still unsent when the stack exists
+    again, it is reworded to say so.
+    """
     pending = []
     for notice in after.pending_notices:
         if notice.kind == _DESTROYED.kind and not after.destroyed_at:
@@ -61,7 +65,11 @@ def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[
 
 
 def _list_active(history: FindingHistory, reported: list[Notice], scan: IndexedScan) -> list[Notice]:
-    """List the lasting notices that the scan reported, and the earlier ones that it could not check."""
+    """List the notices whose cause persists, so that the next scan does not send them again.
+
+    These are the reported notices of `_LASTING_KINDS`, and the earlier notices whose resource was not
+    checked.
+    """
     document = scan.document
     unchecked = {resource.logical_id for resource in document.uncompared}
     unchecked.update(finding.logical_id for finding in document.findings if finding.awaits_deployment)
@@ -78,7 +86,10 @@ def _identify(notice: Notice) -> str:
 
 
 def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str]:
-    """Return the fingerprints and messages that need no further notice."""
+    """Return the identifiers (fingerprint, or else message) of the notices that must not be sent now.
+
+    Subscribers already know what these notices say, or will learn it from another message.
+    """
     return {
         *map(_identify, after.active_notices),
         *_iter_known_as_ignored(before, after),
@@ -91,7 +102,8 @@ def _collect_announced(before: FindingHistory, after: FindingHistory) -> set[str
 def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
     """Yield the fingerprints of the accepted or critical values that were suppressed before this scan.
 
-    These may have no active notice, because a scan may have been unable to compare their path.
+    Their notices must not be repeated. `active_notices` does not ensure that, because a notice can drop out
+    of that list when a scan cannot compare its path.
     """
     for finding in before.suppressed:
         if finding.state is FindingState.ACCEPTED or finding.level is SeverityLevel.CRITICAL:
@@ -99,7 +111,10 @@ def _iter_already_suppressed(before: FindingHistory) -> Iterator[str]:
 
 
 def _iter_moved_acceptances(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of accepted values that a stack update has moved to another logical id."""
+    """Yield the fingerprints of accepted values whose resource a stack update gave another logical id.
+
+    Their acceptance was announced under the old id, so it needs no second notice.
+    """
     keys = {finding.key for finding in after.suppressed}
     gone = [old for old in before.suppressed if old.state is FindingState.ACCEPTED and old.key not in keys]
     for finding in after.suppressed:
@@ -120,7 +135,7 @@ def _iter_announced_by_closure(before: FindingHistory, after: FindingHistory) ->
 
 
 def _iter_known_as_ignored(before: FindingHistory, after: FindingHistory) -> Iterator[str]:
-    """Yield the fingerprints of ignored findings that had a notice, perhaps for another value.
+    """Yield the fingerprints of ignored values that need no notice, because their finding already had one.
 
     If an ignored value keeps changing, only the first value gets a notice, unless the finding is critical.
     """

@@ -21,7 +21,11 @@ _MAX_NAMED: Final = 10
 
 
 def track_retained(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
-    """Return the history with the stack's retained resources, and with the time at which each has left."""
+    """Return the history with an updated list of the resources that can outlive their stack.
+
+    Those have a retaining `DeletionPolicy`, or their deletion failed. A resource that leaves the stack gets
+    the time in `left_at`, and stays listed for `_RETENTION`.
+    """
     document = scan.document
     if document.error and not document.destroyed:
         return history
@@ -45,7 +49,10 @@ def track_retained(history: FindingHistory, scan: IndexedScan) -> FindingHistory
 
 
 def describe_retained(history: FindingHistory) -> str:
-    """Return a sentence that names what the deletion of a stack has retained, or ""."""
+    """Return a sentence that names the resources kept by `DeletionPolicy` when the stack was deleted.
+
+    The result is "" if there are none.
+    """
     names = [
         f"{resource.logical_id} ({resource.physical_id})"
         for resource in history.retained

@@ -22,7 +22,11 @@ from driftwarden.wording.display import format_location
 
 
 def check_reverts(history: FindingHistory, scan: IndexedScan) -> FindingHistory:
-    """Decide once whether each unconfirmed revert worked, so that a later edit is not blamed on it.
+    """Check the reverts that AWS accepted, but whose result was not yet visible when they finished.
+
+    A revert worked if the scan compared its path and found no drift. It failed if the drift is still there
+    after its deadline. Each revert is judged only once, so that a later edit is not taken for a failed
+    revert.
 
     Args:
         history: The history, already updated with the scan's findings.

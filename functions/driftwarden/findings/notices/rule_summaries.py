@@ -30,7 +30,10 @@ class RuleSummary(LenientModel):
 
 
 def summarize_rule(rule: FileRule, redact: Callable[[str], str]) -> RuleSummary:
-    """Return the summary of a rule file entry. Its values are masked: each can be another stack's secret."""
+    """Describe a rule file entry for the UI, with its texts redacted.
+
+    The values in its conditions are always masked, because any of them can be a secret of another stack.
+    """
     return RuleSummary(
         sentence=redact(_format_sentence(rule)),
         reason=redact(rule.reason),

@@ -118,7 +118,7 @@ class RuleFileFacts(Facts):
         return facts.add_notices(new.values())
 
     def add_seen(self, keys: Iterable[str]) -> list[str]:
-        """Return `seen` with the hashes of these rule ids."""
+        """Return the list `seen`, extended by the `hash_rule` part of each rule id. `self` is not changed."""
         return sorted({*self.seen, *(key[:_HASH_LENGTH] for key in keys)})
 
 
@@ -145,7 +145,10 @@ def index_override_levels(rules: Iterable[FileRule]) -> dict[str, SeverityLevel]
 
 
 def describe_rule(rule: FileRule) -> str:
-    """Describe a rule file entry without its `stack` and values. A value can be another stack's secret."""
+    """Describe a rule file entry for alerts, without its `stack` pattern and with its values masked.
+
+    A value in a condition can be a secret of another stack, which this scan would not know to redact.
+    """
     masked = replace(rule, conditions=tuple((path, MASK) for path, _ in rule.conditions))
     # The owner is only a note, and its absence would read as if nobody had added the rule.
     return _format_rule(masked, rule.owner)
@@ -162,7 +165,10 @@ def build_change_notice(change: str, text: str, level: SeverityLevel, author: st
 
 
 def _format_rule(rule: FileRule, owner: str) -> str:
-    """Describe a rule file entry. Histories store hashes of this text, so a change would repeat alerts."""
+    """Describe a rule file entry in one line, such as `trust account 111122223333`.
+
+    Entries are identified by a hash of this text, so rewording it would announce all of them again as new.
+    """
     if isinstance(rule, TrustedAccount):
         return f"trust account {rule.account}"
 

@@ -18,9 +18,11 @@ from driftwarden.wording.display import format_location
 
 
 def build_trust_notices(history: FindingHistory, document: ScanReport) -> dict[str, Notice]:
-    """Return a notice for each trusted account that lowers the severity of a new edit, by account.
+    """Return a critical notice, by account, for each trusted account that a new edit gives access to.
 
-    `history` is from before the scan. `RuleFileFacts.add_trust_notices` drops all but an account's first.
+    Only edits count that would be critical if the rule file's `trusted_accounts` did not list the account.
+    `history` is from before the scan. `RuleFileFacts.add_trust_notices` later keeps only the first notice
+    that an account ever gets.
     """
     history = move_findings(history, document)
     known = {finding.key: finding for finding in (*history.suppressed, *history.open_findings)}

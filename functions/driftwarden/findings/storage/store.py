@@ -32,7 +32,9 @@ F = TypeVar("F", bound=Facts)
 
 @dataclass(frozen=True, slots=True)
 class StoredFacts(Generic[F]):
-    """The facts of one stack, fleet, account or rule file, and their S3 object.
+    """A handle that loads and saves the S3 object with the alert state (`Facts`) of a stack or the like.
+
+    Fleets, accounts and rule files have such an object too. `content` is the state as last loaded or saved.
 
     Attributes:
         empty: Stands in for a missing or invalid object.
@@ -75,7 +77,7 @@ class StoredFacts(Generic[F]):
         return stored
 
     def refresh(self) -> StoredFacts[F]:
-        """Like `load`, but parse the object only if it has changed since these facts were loaded."""
+        """Read the object again, but skip parsing and return `self` if its ETag has not changed."""
         body, etag = self.bucket.get(self.key) or (None, None)
         if etag == self.etag:
             return self
@@ -131,9 +133,10 @@ class StoredFacts(Generic[F]):
         )
 
     def store_facts(self, change: Callable[[F], F]) -> tuple[StoredFacts[F], PublishError | None]:
-        """Load, change and save the facts, without raising if S3 fails.
+        """Load the object, apply `change` and save the result. An S3 error is returned instead of raised.
 
-        The changed facts are then returned unsaved, with the error, so that their alerts can still be sent.
+        After an error, the returned handle has the changed state in memory only, so that alerts can still be
+        sent.
         """
         stored = self
         try:
@@ -159,7 +162,10 @@ def locate_history(bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingH
 def locate_account_facts(
     bucket: ReportBucket, stack: StackId, role_arn: str | None
 ) -> StoredFacts[AccountFacts]:
-    """Return a handle for the `AccountFacts` of a listed stack, with empty content and no S3 request."""
+    """Return a handle for the alert state that a stack outside any fleet shares with other such stacks.
+
+    The handle has empty content. No S3 request is made.
+    """
     key = build_account_key(stack, role_arn)
     return locate_facts(bucket, key, AccountFacts(), build_corrupt_prefix(stack))
 

@@ -152,7 +152,10 @@ def get_suppression(scan: IndexedScan, finding: TrackedFinding, state: FindingSt
 
 
 def find_managing_tool_change(scan: IndexedScan, finding: TrackedFinding) -> Finding | None:
-    """Return the change at a finding's path that is routine for the automation that manages the stack."""
+    """Return the reported change at a finding's path, if it is suppressed as routine automation.
+
+    That is a change which the automation that manages the stack is known to make (`Suppression.managed_by`).
+    """
     for other in scan.find_reported(finding):
         if other.suppression and other.suppression.managed_by:
             return other
@@ -165,7 +168,11 @@ def _find_suppressions(scan: IndexedScan, finding: TrackedFinding) -> dict[Suppr
 
 
 def _find_ignored_overwriter(scan: IndexedScan, finding: TrackedFinding) -> str:
-    """Return the role that overwrote the finding's value with one that its `by` rule ignores, or ""."""
+    """Return the role that replaced the finding's value with a value that is ignored, or "".
+
+    For example, Alice sets a timeout of 60. The role Release then sets 90, which an ignore rule with `by =
+    "Release"` suppresses. The result is `Release`.
+    """
     for other in scan.find_reported(finding):
         if not (other.suppression and other.suppression.author):
             continue
@@ -175,9 +182,10 @@ def _find_ignored_overwriter(scan: IndexedScan, finding: TrackedFinding) -> str:
 
 
 def _replaces_own_value(finding: TrackedFinding, role: str) -> bool:
-    """Return whether the role also wrote the last value from before its ignore rule existed.
+    """Return whether `role` itself wrote the last value that no ignore rule with `by` covered.
 
-    The finding then closes as ignored, and not as overwritten, because nobody else's edit was lost.
+    For example, Release sets 60, someone adds an ignore rule for Release, and Release sets 90. The finding
+    then closes as ignored, and not as overwritten, because nobody else's edit was lost.
     """
     for revision in reversed(finding.revisions.recent):
         if not revision.trusted_roles:

@@ -32,7 +32,11 @@ def hash_gap(resource: ResourceResult, gap: Gap) -> str:
 
 
 def describe_gaps(resources: Sequence[ResourceResult]) -> ValueDetails:
-    """Return the hashes and the faults of the paths, or whole resources, that make a scan incomplete."""
+    """Summarize what an incomplete scan could not compare, for the finding that reports that scan.
+
+    The result has a hash of each uncompared path or resource, the causes that other stacks can share (such as
+    a service outage), and an example of a failure that is specific to this stack.
+    """
     faults = {
         hash_gap(resource, gap): gap.fault for resource in resources for gap in list_open_gaps(resource)
     }
@@ -63,7 +67,11 @@ def _describe_own_gap(resources: Sequence[ResourceResult]) -> str:
 def follow_gaps(
     previous: TrackedFinding | None, found: TrackedFinding, document: ScanReport
 ) -> TrackedFinding | None:
-    """Return the finding of an incomplete scan, with a new hash only if it has a new gap.
+    """Return the finding about an incomplete scan, so that it alerts again only if it has a new gap.
+
+    A gap is a value or resource that could not be compared. A finding alerts when its `live_hash` changes, so
+    the earlier hash is kept unless a gap was added. A gap also counts as new if a failure that many stacks
+    share explained it before, but no longer does.
 
     Args:
         previous: The same finding in the history.
@@ -114,7 +122,10 @@ def _find_own_gap_revision(previous: TrackedFinding | None, *, has_new_own_gap: 
 
 
 def _keep_earlier_gaps(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Add the earlier gaps to a partial scan's, because it cannot show that other resources are readable."""
+    """Return a partial scan's "incomplete" finding with the earlier uncompared values added to its own.
+
+    A partial scan reads only some resources, so it cannot show that the others have become readable.
+    """
     gaps = {*previous.value.gaps, *found.value.gaps}
     value = replace(
         found.value,

@@ -28,7 +28,11 @@ def _omit_grants(_finding: Finding) -> Grants | None:
 
 @fall_back_to(_omit_grants)
 def hash_grants(finding: Finding) -> Grants | None:
-    """Return the grants of a finding, or None if it has none or too many to store."""
+    """Hash each Allow statement that a finding's live policy has and its expected policy lacks.
+
+    A later scan compares the hashes to tell whether another edit only removed access. The result is None if
+    there is no such statement, or more than `_MAX_GRANTS`.
+    """
     live = index_statements(finding.live)
     expected = index_statements(finding.expected)
     keys = [key for key, statement in live.items() if is_allow(statement) and key not in expected]
@@ -41,7 +45,11 @@ def hash_grants(finding: Finding) -> Grants | None:
 
 
 def compare_grants(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Return `found`, marked as narrowed if it differs from `previous` at most by having fewer grants."""
+    """Return `found`, with `Grants.narrowed_from` set if its policy gives no more access than before.
+
+    That is so if, compared with `previous`, the edit added no Allow statement and changed nothing else. For
+    example, a policy admitted two other accounts, and on-call removed one.
+    """
     before = previous.value.grants
     grants = found.value.grants
     if before is None or grants is None:

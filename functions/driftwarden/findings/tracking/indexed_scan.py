@@ -143,7 +143,10 @@ def _was_resource_compared(resource: ResourceResult, record: ResourceState | Non
 
 
 def _is_partly_compared(resource: ResourceResult) -> bool:
-    """Return whether a failed request, an unresolved reference or a fixable gap left values out."""
+    """Return whether some values of a resource were not compared, for a reason that can go away.
+
+    Those reasons are a failed request, an unresolved reference, and anything else that the user can fix.
+    """
     if resource.cause in (NotComparedCause.READ_FAILED, NotComparedCause.UNRESOLVED_TOKEN):
         return True
     return any(gap.fixable for gap in resource.gaps)

@@ -23,9 +23,11 @@ from driftwarden.secrets.text.references import MASK
 
 
 def move_findings(history: FindingHistory, document: ScanReport) -> FindingHistory:
-    """Return the history with each finding under the key and hash that the report has for it.
+    """Return the history with its findings moved to the keys and value hashes that the report now uses.
 
-    A moved finding keeps its age and is not alerted again. Its old key is closed, for sinks and the log.
+    Both can change without an edit, for example when a stack update marks a value as secret. A moved finding
+    keeps its age and is not alerted again. A closed copy stays under its old key, so that sinks and the event
+    log close that key.
     """
     reported = _index_by_previous_key(history, document)
 
@@ -59,7 +61,11 @@ def move_findings(history: FindingHistory, document: ScanReport) -> FindingHisto
 
 
 def list_previously_suppressed(history: FindingHistory, document: ScanReport) -> list[TrackedFinding]:
-    """Return the history's suppressed findings for the event log. A moved one is closed under its old key."""
+    """Return the findings that were suppressed before a scan, so that the event log can tell what changed.
+
+    If the report has a finding under a new key (see `move_findings`), it is returned as closed under the old
+    key.
+    """
     reported = _index_by_previous_key(history, document)
     findings = []
     for old in history.suppressed:
@@ -71,7 +77,10 @@ def list_previously_suppressed(history: FindingHistory, document: ScanReport) ->
 
 
 def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport) -> TrackedFinding:
-    """Close a finding under its old key. Its revisions went to the new key, so this causes no alert."""
+    """Return a closed copy of a finding that continues under a new key, to leave under the old key.
+
+    The copy has no revisions, so its closure causes no alert.
+    """
     return replace(
         finding,
         state=FindingState.REMOVED,
@@ -83,7 +92,7 @@ def _close_moved(finding: TrackedFinding, logical_id: str, document: ScanReport)
 
 
 def _index_by_previous_key(history: FindingHistory, document: ScanReport) -> dict[str, Finding]:
-    """Return the reported findings that continue a stored one, by the key of the stored one."""
+    """Return the report's findings that name a stored finding as their predecessor, by that finding's key."""
     # Paths that look the same when masked are told apart by a number, which can shift between scans. A move
     # onto the key of such an open finding would overwrite it, so that move is dropped.
     masked_keys = {finding.key for finding in history.open_findings if MASK in finding.path}

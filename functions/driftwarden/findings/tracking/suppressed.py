@@ -25,7 +25,10 @@ from driftwarden.findings.tracking.transitions import (
 
 
 def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFinding]:
-    """List the accepted and ignored findings, most severe first. Those that were not compared stay listed."""
+    """List the findings that are accepted or ignored after a scan, most severe first.
+
+    A finding that was suppressed before stays listed if this scan did not compare its path.
+    """
     document = scan.document
     suppressed_before = {finding.key: finding for finding in before.suppressed}
     open_or_suppressed = {finding.key: finding for finding in before.open_findings} | suppressed_before
@@ -54,7 +57,7 @@ def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
                 finding = change_timeline(finding, since=old.timeline.since)
             findings[key] = finding
         elif old and stays_ignored(old, convert_finding(reported, document, old), scan):
-            # The rule file could not be loaded, so its last valid version still decides.
+            # The rule file is invalid and has no valid version, so an unchanged value stays ignored.
             findings[key] = change_timeline(old, last_seen=document.finished_at)
     return sorted(findings.values(), key=lambda finding: finding.level.rank)
 
@@ -62,7 +65,7 @@ def list_suppressed(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
 def track_dormant_acceptances(
     before: FindingHistory, after: FindingHistory, scan: IndexedScan
 ) -> FindingHistory:
-    """Return `after` with the acceptances that do not apply now, because the value was edited again.
+    """Return `after` with `dormant_acceptances`: those that do not apply, as the value was edited again.
 
     For example, 60 was accepted and the value is now 90. The acceptance applies again if 60 returns, so it
     stays listed for as long as the stack stores it and the template does not redeclare the property.
@@ -87,7 +90,7 @@ def track_dormant_acceptances(
 def add_suppressed_undos(
     findings: list[TrackedFinding], before: FindingHistory, scan: IndexedScan
 ) -> list[TrackedFinding]:
-    """Add a closed finding for each value of a trusted role that someone reset to the expected value.
+    """Add a closed finding for each value of an ignored role that someone reset to the expected value.
 
     An ignore rule with `by` suppressed the role's value, so no finding was open, and the reset would go
     unnoticed. For example, an intruder replaces the code that a pipeline deployed with the template's old
@@ -116,7 +119,10 @@ def _get_role(finding: TrackedFinding) -> str:
 
 
 def _is_undone(suppressed: TrackedFinding, scan: IndexedScan) -> bool:
-    """Return whether a role's suppressed value is provably gone, and no stack update explains that."""
+    """Return whether a value that an ignore rule with `by` suppressed was reset to the expected value.
+
+    The scan must prove that, and a stack update must not explain it.
+    """
     if not _get_role(suppressed) or scan.document.during_deploy or any(scan.find_reported(suppressed)):
         return False
     return scan.inputs.proved_closures.get(suppressed.key) == ProvedClosure(FindingState.RESOLVED)
@@ -131,7 +137,11 @@ def _suppress(finding: TrackedFinding, suppression: Suppression, before: Finding
 
 
 def _continue_suppressed(previous: TrackedFinding, finding: TrackedFinding) -> TrackedFinding:
-    """Return a suppressed finding with its earlier age, and with its author if the value is the same."""
+    """Return a suppressed finding with what an earlier scan knew about it (`previous`).
+
+    It keeps the time at which it opened. If its value is unchanged, it also keeps its author and the time at
+    which that value was found.
+    """
     found_at = finding.timeline.since
     if previous.live_hash == finding.live_hash:
         found_at = previous.timeline.found_at

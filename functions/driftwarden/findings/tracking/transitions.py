@@ -25,7 +25,11 @@ from driftwarden.reports.document import ScanReport
 
 
 def update_findings(before: FindingHistory, scan: IndexedScan) -> list[TrackedFinding]:
-    """Return the findings that a scan reports, and then the history's others, each with its revisions."""
+    """Return all findings of a stack in their state after a scan, with new changes given revision numbers.
+
+    The findings that the scan reports as open come first. The other stored findings follow, and are closed if
+    the scan proves that they are gone.
+    """
     document = scan.document
     previous = {finding.key: finding for finding in before.findings}
     reported = _update_reported(before, previous, scan)
@@ -46,7 +50,7 @@ def update_findings(before: FindingHistory, scan: IndexedScan) -> list[TrackedFi
 def _update_reported(
     before: FindingHistory, previous: Mapping[str, TrackedFinding], scan: IndexedScan
 ) -> dict[str, TrackedFinding]:
-    """Return the findings that the scan reports as open, by key."""
+    """Return the findings that the scan reports as open, by key, each merged with its stored state."""
     document = scan.document
     is_first_scan = not before.state_uri and not document.is_partial
 
@@ -76,7 +80,11 @@ def _update_reported(
 def _iter_reported(
     document: ScanReport, before: FindingHistory, previous: Mapping[str, TrackedFinding]
 ) -> Iterator[TrackedFinding]:
-    """Yield the findings that a scan adds or updates. `previous` has those of the history, by key."""
+    """Yield the report's unsuppressed findings, including the finding about a failed or incomplete scan.
+
+    The finding about an incomplete scan is skipped if a partial scan adds nothing to it. `previous` has the
+    history's findings by key.
+    """
     open_or_suppressed = {finding.key: finding for finding in (*before.suppressed, *before.open_findings)}
     for finding in extract_findings(document, open_or_suppressed):
         if finding.logical_id != COVERAGE_GAP_ID:
@@ -86,12 +94,20 @@ def _iter_reported(
 
 
 def start_attribution(finding: TrackedFinding, before: FindingHistory) -> TrackedFinding:
-    """Record that the edit was made after the last read of its resource, as is true of a new value."""
+    """Return the finding with no author yet, and with the time from which CloudTrail is searched for one.
+
+    That time (`edited_after`) is the start of the last scan that compared the resource, or None if there was
+    none. A new value was not there in that scan, so the edit came later. If the value turns out not to be
+    new, the callers restore its stored author.
+    """
     return replace(finding, attribution=Attribution(edited_after=before.get_read_time(finding.logical_id)))
 
 
 def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Merge a reported finding with the stored finding of its key. If that was closed, it is new again."""
+    """Merge a reported finding with the stored finding that has the same key.
+
+    The result is `changed` or `persisting` if the stored finding was open, and `new` if it was closed.
+    """
     revisions = previous.revisions
     if not revisions.id:  # Its revisions went to another key (see `moves.py`).
         revisions = found.revisions
@@ -106,7 +122,10 @@ def _update_present(previous: TrackedFinding, found: TrackedFinding) -> TrackedF
 
 
 def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFinding:
-    """Return a finding that was already open as changed, or as persisting with its author."""
+    """Return an already open finding as `changed` if its live value differs, or else as `persisting`.
+
+    Both keep the time at which the finding opened. A persisting finding also keeps its author.
+    """
     earlier = previous.timeline
     if previous.live_hash != found.live_hash:
         timeline = replace(found.timeline, first_seen=earlier.first_seen)
@@ -123,7 +142,11 @@ def _continue_open(previous: TrackedFinding, found: TrackedFinding) -> TrackedFi
 
 
 def keep_evidence(finding: TrackedFinding, previous: TrackedFinding) -> TrackedFinding:
-    """Keep the earlier evidence if this scan ran during a stack update, and may show an interim state."""
+    """Return the finding with the `evidence` of `previous`, if this scan ran during a stack update.
+
+    Later scans compare with those hashes of the template and the live value to prove why the finding closes,
+    so the hashes must not come from an intermediate state of the update.
+    """
     if finding.evidence.is_provisional:
         return replace(finding, evidence=previous.evidence)
     return finding
@@ -140,7 +163,10 @@ def _reopen_suppressed(old: TrackedFinding, new: TrackedFinding) -> TrackedFindi
 
 
 def _limit_deferral(finding: TrackedFinding, scan: IndexedScan) -> TrackedFinding:
-    """Stop waiting for another stack's update if the next scan may come after `MAX_HOLD`."""
+    """Stop delaying a finding's first alert if waiting for the next scan could exceed `MAX_HOLD`.
+
+    The alert is delayed (`awaits_deployment`) while another stack's running update may declare the value.
+    """
     if not finding.assessment.awaits_deployment:
         return finding
     max_wait = MAX_HOLD - scan.inputs.next_scan_within
