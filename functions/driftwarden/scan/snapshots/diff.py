@@ -64,7 +64,7 @@ if TYPE_CHECKING:
 
 
 class ResourceDiff(NamedTuple):
-    """A result with the changes since the snapshot, and the snapshot to store, if any."""
+    """A resource's scan result with the changes since its snapshot added, and its next snapshot, if any."""
 
     result: ResourceScanResult
     snapshot: ResourceSnapshot | None
@@ -189,9 +189,10 @@ class SnapshotDiffer:
         return verify_code(self.scanner, [diff.result for diff in diffs], checks, watched_functions)
 
     def _watches_code(self, result: ResourceScanResult, snapshot: ResourceSnapshot | None) -> bool:
-        """Return whether the snapshot can reveal a change to a Lambda function's code.
+        """Return whether an edit of a Lambda function's code is noticed even if the code download fails.
 
-        It can if it has the hash of the live code, or if a changed hash is already reported as drift.
+        That is so if the snapshot has the hash of the live code, or if a changed hash is already reported as
+        drift.
         """
         is_reported = any(item.path == (CODE_HASH,) for item in result.differences)
         if is_reported and self.scanner.policy.undeclared == "drift":
@@ -203,10 +204,10 @@ class SnapshotDiffer:
     def _finish(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None, snapshot: ResourceSnapshot | None
     ) -> ResourceDiff:
-        """Set aside what an unfinished or failed stack update explains, and check the open findings.
+        """Keep the effects of an unfinished or failed stack update out of drift, and check open findings.
 
-        `stored` is the last scan's snapshot. `snapshot` is the next snapshot as `diff` built it, and is
-        returned with the remaining fields filled in.
+        This is the last step for a resource. `stored` is the last scan's snapshot. `snapshot` is the next
+        snapshot as `diff` built it, and is returned with the remaining fields filled in.
         """
         if snapshot and result.resolved_baseline:
             pending = self._follow_pending(result, stored, OriginFinder(self._rater))
@@ -234,7 +235,11 @@ class SnapshotDiffer:
     def _exclude_failure_effects(
         self, result: ResourceScanResult, stored: ResourceSnapshot | None
     ) -> tuple[ResourceScanResult, FailureSnapshot | None]:
-        """Remove the differences that a failed stack update left, and return a record for the next scan."""
+        """Remove the differences that a failed stack operation left, because they are not edits.
+
+        Also returns the `FailureSnapshot` by which the next scan recognizes those values, or None without a
+        failure.
+        """
         if not identify_failure(self.scanner.state, result.record):
             return result, None
         failure_filter = FailureFilter(
@@ -255,10 +260,16 @@ class SnapshotDiffer:
     def _complete_snapshot(
         self, snapshot: ResourceSnapshot, result: ResourceScanResult, retained_paths: Sequence[PropertyPath]
     ) -> ResourceSnapshot:
-        """Add the code check, the acceptances that no longer apply, and the hashes of drift-free values.
+        """Return the next snapshot, updated with what is known only after the open findings were checked.
 
-        The last two are skipped during a stack update, when the live values are in flux. `retained_paths` are
-        those of the findings that stay open although the comparison no longer reports them.
+        1. Mask the stored values at `retained_paths`, where a finding stays open although the comparison no
+           longer reports it. Those values may be the edited ones, and undoing an edit must not be a new
+           finding.
+        2. Store the result of comparing a Lambda function's code with the template's code.
+        3. Record the acceptances that no longer apply. This is skipped while a stack update is running or has
+           failed, if the resource was not read, and if undeclared values are ignored.
+        4. Hash the values without drift, so that the next stack update does not make them look like edits.
+           This is skipped while a stack update is running, and if the snapshot will not be saved.
         """
         state = self.scanner.state
         snapshot = forget_values(snapshot, retained_paths, result.record)

@@ -37,7 +37,7 @@ from driftwarden.scan.snapshots.values.updates import (
 
 @dataclass(frozen=True, kw_only=True)
 class ExpectedValues:
-    """What a read of one resource is compared with.
+    """The values that one resource should have, according to its template and its snapshot.
 
     Attributes:
         snapshot: The stored snapshot, or an empty one for a new or replaced resource.
@@ -60,7 +60,7 @@ class ExpectedValues:
 
 @dataclass(frozen=True)
 class ExpectedValuesBuilder:
-    """Builds the `ExpectedValues` of one resource.
+    """Decides which values to expect of one resource, from its snapshot and any stack update since.
 
     Attributes:
         findings: The findings that earlier scans left open. Their live values must not become expected.
@@ -111,9 +111,10 @@ class ExpectedValuesBuilder:
         encoder: ValueEncoder,
         adoption: AdoptionFilter,
     ) -> tuple[ResourceSnapshot, DeploySnapshot]:
-        """Return the snapshot to continue with, and the expected values after the latest stack update.
+        """Bring a stored snapshot up to date with any stack update or Driftwarden upgrade since it was saved.
 
-        A new or replaced resource starts with an empty snapshot.
+        Returns the resource's snapshot, and the undeclared values to expect now. A new or replaced resource
+        gets a new snapshot, which expects its live values except those that `adoption` takes for edits.
         """
         record = encoder.record
         origin = self.scanner.state.origin

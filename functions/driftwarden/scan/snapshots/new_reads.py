@@ -39,9 +39,10 @@ _MAX_WAIT: Final = timedelta(days=2)
 
 @dataclass(frozen=True)
 class NewReadAdopter:
-    """Makes the existing values that this release reads for the first time the expected values.
+    """Keeps an upgrade of Driftwarden from reporting old values that earlier releases did not read.
 
-    `findings` has the findings of earlier scans, whose values never become expected this way.
+    For example, a release starts to list a repository's triggers. A trigger that already exists becomes
+    expected, unless it is critical or one of the earlier `findings` reports it.
     """
 
     rater: DifferenceRater
@@ -51,9 +52,9 @@ class NewReadAdopter:
     def adopt(
         self, compared: ComparedRead, expected: ExpectedValues, now: str
     ) -> tuple[ComparedRead, ExpectedValues]:
-        """Remove the newly readable values from the differences, and store their hashes in the snapshot.
+        """Drop the differences that appear only because an upgrade reads more, and expect their values.
 
-        Values that an earlier scan stored this way are removed too, as long as they are unchanged. New
+        The snapshot stores a hash of each such value, so later scans drop it too while it is unchanged. New
         properties that could not be read are noted, so that a later scan still treats them as new.
         """
         result = compared.result
@@ -107,7 +108,11 @@ class NewReadAdopter:
     def _create_entry(
         self, result: ResourceScanResult, item: Difference, expected: ExpectedValues, *, is_overdue: bool
     ) -> AdoptedValue | None:
-        """Return the snapshot entry that makes a difference expected, or None if it must be reported."""
+        """Return a hash that makes a newly readable, undeclared value expected, or None to report the value.
+
+        A value is reported if it is critical, already has a finding, or cannot be hashed. A high-severity
+        value is also reported if `is_overdue`: scans failed to read it for days, so it may be a recent edit.
+        """
         if not _is_undeclared(item):
             return None
         signal = DeploySignal.NEWLY_READ

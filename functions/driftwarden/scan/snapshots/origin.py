@@ -108,7 +108,11 @@ class DeploySignal(Enum):
 
 
 class OriginKind(Enum):
-    """What set a changed value. If that is UNKNOWN, the value is reported as not compared, not as drift."""
+    """What set a changed value: a stack update or AWS (DEPLOY), or a manual change (EDIT).
+
+    UNKNOWN means that a failed stack update may have left the value, which is then reported as not compared
+    instead of as drift.
+    """
 
     DEPLOY = auto()
     EDIT = auto()
@@ -128,7 +132,7 @@ class Origin(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class ChangedValue:
-    """A live value that is not the expected one.
+    """What `find_origin` must know about a changed value to attribute it to a stack update or an edit.
 
     Attributes:
         is_critical: Returns whether the value's severity is critical. It is called only if the decision
@@ -207,7 +211,11 @@ class OriginFinder:
         *,
         is_reported: bool,
     ) -> Origin:
-        """Return what `find` would decide, without recording it. Use it before `signal` is confirmed."""
+        """Return whether `find` would attribute a value to a stack update, without recording the decision.
+
+        Use it to skip a costly check of `signal`, such as a CloudTrail search, if the value would count as an
+        edit anyway.
+        """
 
         def is_critical() -> bool:
             if signal is DeploySignal.FIRST_READ:

@@ -93,8 +93,14 @@ class ReadComparison:
     def needs_rescan(self) -> bool:
         """Return whether the resource must be read and compared again before its result can be trusted.
 
-        That is so if a batch response, which may be stale, would decide something, or if the first comparison
-        used expected values that the snapshot corrects.
+        There are three cases:
+
+        1. The read came from a batch response, which may be stale. It shows a change since the snapshot, or
+           the resource has an acceptance, which a stale value could cancel.
+        2. A value differs from what cdkd recorded, and the snapshot dates from older resource schemas. The
+           field may be one that AWS introduced since, which only a comparison that knows that date can tell.
+        3. The snapshot corrects the expected values that the first comparison used: cdkd recorded an edit as
+           expected, or the resource has lost a stack tag.
         """
         result = self._result
         deploy = self._expected.deploy
@@ -114,7 +120,10 @@ class ReadComparison:
         return self._expected.is_corrected
 
     def compare(self, earlier: DeploySnapshot | None, now: str, *, saves_snapshots: bool) -> ComparedRead:
-        """Compare the unknown values, the undeclared values, and the policies of other stacks.
+        """Return the result with the edits that only the snapshot reveals, and the hashes to store next.
+
+        Three kinds of value are compared: those whose declared value is unknown (as with a `NoEcho`
+        parameter), those that the template omits, and the policies that other stacks attach.
 
         Args:
             earlier: The resource's values as the last scan stored them, if any. Only `explain` uses them.
@@ -153,7 +162,8 @@ class ReadComparison:
     def _add_undeclared_changes(self, result: ResourceScanResult) -> ResourceScanResult:
         """Add the undeclared values that changed since the snapshot, unless they are already reported.
 
-        Existing differences first get what the snapshot knows about them (see `mark_absorbed`).
+        Nothing is added if the settings ignore undeclared values. In any case, `mark_absorbed` annotates the
+        existing differences whose edited value cdkd may have recorded as expected.
         """
         deploy = self._expected.deploy
         encoder = self._expected.encoder
@@ -182,7 +192,11 @@ class ReadComparison:
         )
 
     def _is_set_by_running_deploy(self, item: Difference, *, is_reported: bool) -> bool:
-        """Return whether a running stack update explains a change, as during a rolling update."""
+        """Return whether to attribute a changed field to a running stack update, and so not report it.
+
+        That applies only to fields that CloudFormation is known to change temporarily, as in a rolling
+        update, and never to a value that is critical or already has a finding (`is_reported`).
+        """
         state = self._scanner.state
         watched = self._result.watched
         if state.is_stable or state.failed_operation or watched is None:

@@ -76,9 +76,12 @@ class SideEffectFilter:
         *,
         was_deployed: bool,
     ) -> SeparatedSideEffects:
-        """Suppress a stack update's indirect changes, or remove them once CloudTrail has had time to log.
+        """Keep the undeclared values that a stack update changed indirectly from counting as drift.
 
-        If CloudTrail shows that someone else may have changed the resource, all changes stay drift.
+        For example, AWS raises a Glue job's `MaxCapacity` when an update adds workers. Such a change is first
+        only suppressed, because CloudTrail delivers events late. Once that delay has passed, it is removed
+        from the result. If CloudTrail shows that another principal may have changed the resource, all changes
+        stay drift.
 
         Args:
             result: The resource's result, with the changes since its snapshot.

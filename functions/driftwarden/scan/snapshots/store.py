@@ -96,12 +96,12 @@ class SnapshotStore:
 
     @property
     def error(self) -> str:
-        """The `problem`, or else why the findings could not be hashed, or ""."""
+        """Why the snapshot could not be used (`problem`), or else why KMS gave no HMAC key, or ""."""
         return self.problem or self._key.error
 
     @property
     def is_missing(self) -> bool:
-        """Whether the comparison found no usable snapshot. Its read may have been denied."""
+        """Whether `compare` found neither a usable snapshot nor a backup. A denied read looks the same."""
         return self._to_save is not None and self._objects.loaded is None
 
     def compare(
@@ -214,10 +214,11 @@ class SnapshotStore:
     def _mark_void_acceptances(
         self, state: StackState, result: ResourceScanResult, known: list[TrackedFinding]
     ) -> ResourceScanResult:
-        """Mark the acceptances that no longer apply, in a scan that could not compare with the snapshot.
+        """Fill in `result.ended_acceptances`, in a scan that could not compare with the snapshot.
 
-        Those are the acceptances that the snapshot lists as void, if it was loaded, and those that are older
-        than an open finding at their path. That finding could not have opened if the acceptance had applied.
+        Those acceptances no longer suppress anything. They are the ones that the snapshot lists as void, if
+        it was loaded, and the ones that are older than an open finding at their path. That finding could not
+        have opened if the acceptance had still applied.
         """
         name = result.record.logical_id
         ended: set[str] = set()
@@ -233,9 +234,10 @@ class SnapshotStore:
         return replace(result, ended_acceptances=frozenset(ended))
 
     def report_integrity(self, report: StackReport) -> StackReport:
-        """Return the report with the snapshot's id, or with a warning if it could not be compared.
+        """Return the report with the snapshot's id, and with a warning if the snapshot was not compared.
 
-        A corrupt or outdated snapshot is copied, and added to `notices`.
+        Also copies each corrupt or outdated snapshot object for later inspection, and adds a notice to
+        `notices`. If the copy fails, the report says so, and `save` will not overwrite the object.
         """
         if self.problem:
             warning = f"undeclared values were not compared with the snapshot: {self.problem}"
@@ -257,7 +259,9 @@ class SnapshotStore:
     def save(self, *, is_partial: bool = False) -> bool:
         """Save the snapshot if it changed. If another scan has replaced it, that version is kept.
 
-        A partial scan creates no snapshot, because it has not seen the other resources' secrets.
+        A scan of only some resources (`is_partial`) creates no first snapshot, because it has not seen the
+        other resources' secrets. Nothing is saved either if the finding history could not be read, because
+        the snapshot might then expect the edited value of an open finding.
 
         Returns:
             Whether the scan had a snapshot to save.
@@ -288,10 +292,11 @@ class SnapshotStore:
             self._is_saved = True
 
     def check_hashes(self, history: FindingHistory) -> FindingHistory:
-        """Return the history to store, corrected for scans that could not use the snapshot's HMAC key.
+        """Return the finding history to store, corrected for scans that lacked the snapshot's HMAC key.
 
-        Without that key, a second edit of a masked value could go unnoticed (see
-        `open_findings/key_changes.py`).
+        Without that key, a second edit of a masked value could go unnoticed. So if this scan hashed with a
+        new key that was not saved, the findings get their earlier hashes back. If the snapshot was unusable
+        in earlier scans, the masked values that could not be checked are reported again.
         """
         before = self.get_history(history.ref)
         if self._key.is_new and not self._is_saved:
@@ -301,7 +306,10 @@ class SnapshotStore:
         return history
 
     def _load_history(self, stack: StackId) -> FindingHistory | None:
-        """Return None if S3 fails. The scanner reads the history again, and reports a failure."""
+        """Load the stack's finding history, or return None if S3 fails.
+
+        The failure is only logged, because a later step of the scan reads the history again and reports it.
+        """
         try:
             return load_history(self.bucket, stack).content
         except PublishError as error:

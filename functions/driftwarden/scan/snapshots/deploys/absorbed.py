@@ -32,9 +32,12 @@ def restore_absorbed(
 ) -> ResourceState:
     """Return the resource's state as if cdkd had not recorded the edited values at `paths` as expected.
 
-    Each path gets the snapshot's earlier value. If that equals the template's value, it gets the template's
-    own form, with any dynamic references. The returned `template_paths` tell the comparison to allow
-    undeclared fields there, because a template lacks the fields that AWS fills in.
+    After a stack update, cdkd records the live values, including any edit. In an in-memory copy of that
+    record, each path gets the snapshot's earlier value back, so that the edit is still reported.
+
+    If the earlier value equals the template's, the template's own form is used, with any dynamic references.
+    Such a path is listed in `template_paths`, where the comparison allows extra fields, because a template
+    lacks the fields that AWS fills in.
     """
     record = encoder.record
     capture = record.cdkd_capture
@@ -72,11 +75,13 @@ def mark_absorbed(
     first_read_at: str,
     encoder: ValueEncoder,
 ) -> Difference:
-    """Annotate a difference whose live value cdkd may have recorded as expected.
+    """Annotate a difference whose edited value cdkd may have recorded as expected in a stack update.
 
-    If cdkd's recorded value differs from the template at one of the `open_paths`, an earlier scan reported it
-    as drift, so it gets `seen_as_drift`. If the snapshot overrides cdkd's value at the path, the difference
-    says that its expected value comes from the snapshot, which was first taken at `first_read_at`.
+    If cdkd's recorded value differs from the template where a finding is open (`open_paths`), the difference
+    gets `seen_as_drift`, so that reports name the earlier edit as its cause.
+
+    If the snapshot's earlier value was expected in place of cdkd's, the difference names the snapshot as its
+    source, dated `first_read_at`. It cannot be reverted if the snapshot has only a hash of that value.
     """
     if item.kind is Kind.TEMPLATE_MISMATCH:
         item = replace(item, seen_as_drift=overlaps(item.path, open_paths))

@@ -39,7 +39,11 @@ class _CorrectedValues(NamedTuple):
 
 @dataclass(frozen=True)
 class DeployChange:
-    """Compares the resource `encoder.record` before (`old`) and after (`new`) a stack update."""
+    """Decides which undeclared values to expect after a stack update, so that the update hides no edit.
+
+    `old` and `new` describe the resource `encoder.record` before and after the update. A changed value
+    becomes expected only if the update explains it and none of the `open_findings` reports it.
+    """
 
     open_findings: Sequence[OpenFinding]
     old: DeploySnapshot
@@ -121,7 +125,11 @@ class DeployChange:
         return _CorrectedValues(undeclared_values, corrected_paths)
 
     def _undo_edit(self, finding: OpenFinding, after_deploy: Any, encoder: ValueEncoder) -> Any:
-        """Return the value after the stack update without the edit that a finding reported."""
+        """Return the value to expect at a finding's path: `after_deploy`, with the reported edit undone.
+
+        `after_deploy` was read after a stack update, and may still contain the edit. If it were expected as
+        it is, the edit would no longer be reported.
+        """
         record = self.encoder.record
         path = finding.path
         if not is_declared(record, path):
@@ -132,7 +140,12 @@ class DeployChange:
         return restore_open_elements(finding, after_deploy, self._get_earlier(path), encoder)
 
     def _undo_fields(self, finding: OpenFinding, stored: Any, live: Properties) -> Any:
-        """Return a declared list or element without the edits of the fields that a finding reported."""
+        """Return the list or element to expect: `stored`, with the fields that a finding reported set back.
+
+        Each field that still has its edited value gets the value from before the stack update. `stored` is
+        returned unchanged if the path is undeclared, or if the new template explains those values by omitting
+        the fields.
+        """
         path = finding.path
         if not (finding.fields and is_declared(self.encoder.record, path)):
             return stored
@@ -165,7 +178,10 @@ class DeployChange:
 def _list_template_paths(
     record: ResourceState, result: ResourceScanResult, open_paths: Sequence[PropertyPath]
 ) -> list[PropertyPath]:
-    """List the paths at which the template, and no earlier read, supplies the expected value."""
+    """List the paths whose expected value comes from the template, and not from an earlier read.
+
+    After a stack update, cdkd's recorded values at these paths need no correction from the snapshot.
+    """
     # A list of attributes, such as a load balancer's, declares only some of them. An open finding at
     # another attribute needs the value that was read, so leave out its list.
     parents = {path[:-1] for path in open_paths if not is_declared(record, path)}
@@ -183,7 +199,7 @@ def _list_template_paths(
 
 
 def _remove_element_key(resource_type: str, path: PropertyPath) -> PropertyPath:
-    """Return the path of an element's list, and any other path as it is."""
+    """Drop the last step of a path if it is the key of a list element, which gives the list's path."""
     if has_elements(get_property(resource_type, path[:-1])):
         return path[:-1]
     return path

@@ -68,7 +68,8 @@ def select_snapshot(stored: ResourceSnapshot, failure_revision: str) -> Resource
 def get_last_deployed(stored: ResourceSnapshot) -> ResourceSnapshot:
     """Return the snapshot from before a failed update, or `stored` itself if it keeps no such snapshot.
 
-    The result has the latest hashes of drift-free values, and the latest record of the failure.
+    Two fields keep their latest content from `stored`: `correct_values`, and `failure`, which has what scans
+    have seen since the update failed.
     """
     if not (stored.failure and stored.failure.last_deployed):
         return stored
@@ -78,7 +79,11 @@ def get_last_deployed(stored: ResourceSnapshot) -> ResourceSnapshot:
 
 
 def exclude_failure_effects(scanner: ResourceScanner, result: ResourceScanResult) -> ResourceScanResult:
-    """Apply a `FailureFilter` in a scan without a snapshot, unless the result was already filtered."""
+    """Remove the differences that a failed stack operation left, in a scan that has no snapshot.
+
+    The result is returned unchanged if no operation failed, or if a `FailureFilter` was already applied to
+    it.
+    """
     if result.is_failure_checked or not identify_failure(scanner.state, result.record):
         return result
     return FailureFilter(scanner=scanner, result=result, rater=DifferenceRater(scanner)).apply()
@@ -103,10 +108,11 @@ class FailureFilter:
     hasher: SecretHasher = lambda _: None
 
     def apply(self) -> ResourceScanResult:
-        """Return the result without the differences that the failed operation explains.
+        """Return the result without the differences that the failed stack operation certainly or likely left.
 
-        A difference that it only may explain becomes a value that was not compared. For cdkd, such a
-        difference stays for now, and is listed in `unsettled_paths`.
+        If a difference could be either an edit or left by the failure, it is listed as not compared instead
+        of as drift. For cdkd, such a difference is only noted in `unsettled_paths`, because a revert or an
+        acceptance still needs it. A later step lists it as not compared.
         """
         origins = OriginFinder(self.rater)
         result = self.result
@@ -151,10 +157,11 @@ class FailureFilter:
         )
 
     def _list_displaced(self, earlier: FailureSnapshot, current: list[FailureValue]) -> list[FailureValue]:
-        """List the values that the failure explained earlier, and that are now overwritten or unreadable.
+        """List the values that the failed operation left, and that are now overwritten or unreadable.
 
-        They are remembered, so that undoing a later edit, which brings such a value back, is not a new
-        finding. A value is forgotten once it matches the template, because going back to it would be an edit.
+        The snapshot keeps them. For example, the failure left 45 where the template says 90, and Alice then
+        sets 60. When she goes back to 45, that must not be a new finding. A value is forgotten once the
+        resource matches the template, because going back to it after that would be an edit.
         """
         keys = [(value.path, value.hash) for value in current]
         differing = [value.path for value in current]
@@ -168,7 +175,11 @@ class FailureFilter:
 
     @cached_property
     def _signals(self) -> list[tuple[Difference, DeploySignal]]:
-        """Each difference that no earlier step has decided, with the indication that the failure left it."""
+        """Pairs each difference with the indication, possibly `NONE`, that the failed operation left it.
+
+        Suppressed differences are skipped, and so are those whose expected value is uncertain
+        (`is_unverified`).
+        """
         undecided = [item for item in self.result.differences if not (item.suppression or item.is_unverified)]
         return [(item, self._find_signal(item)) for item in undecided]
 
@@ -186,10 +197,11 @@ class FailureFilter:
         return signal
 
     def _find_recorded(self, item: Difference) -> DeploySignal | None:
-        """Return the `DeploySignal` that an earlier scan stored for the same path and live value, or None.
+        """Return an earlier scan's verdict on whether the failure left this same live value, or None.
 
-        After another failed operation, only a verdict of "edit" still applies. An earlier explanation does
-        not, because the new operation may have replaced the value before someone put it back.
+        If another stack operation has failed since that scan, only the verdict "edit" is reused. The verdict
+        "left by the failure" is not, because the new operation may have replaced the value before someone
+        manually set it again.
         """
         if self._earlier is None:
             return None
@@ -223,7 +235,7 @@ class FailureFilter:
 
     @property
     def _earlier(self) -> FailureSnapshot | None:
-        """What the last scan recorded, after this failure or after the one before it."""
+        """The differences that the last scan recorded after this or an earlier failed operation, if any."""
         if self.stored is None:
             return None
         return self.stored.failure
@@ -235,7 +247,10 @@ class FailureFilter:
         return self._earlier is not None and self._earlier.revision == revision
 
     def _was_read_twice(self, path: PropertyPath) -> bool:
-        """Return whether both an earlier scan and this one have read all of a value."""
+        """Return whether both this scan and an earlier scan after the failure could read the whole value.
+
+        Only then does a new difference at that path show that someone edited the value after the failure.
+        """
         if self._earlier is None or self._is_unread(path):
             return False
         return not any(Gap(path=unread, fixable=True).hides(path) for unread in self._earlier.unread_paths)
@@ -244,7 +259,10 @@ class FailureFilter:
         return any(gap.fixable and gap.hides(path) for gap in self.result.resource.gaps)
 
     def _hash(self, item: Difference) -> str:
-        """Return the hash of a live value. That of a secret is the mask if there is no key."""
+        """Return the hash of a difference's live value, by which later scans recognize the same value.
+
+        Returns "" if the value is absent, and the mask if it is a secret and there is no HMAC key.
+        """
         value = _get_live_value(item)
         if self._encoder is None or value is ABSENT:
             return ""
@@ -266,7 +284,7 @@ class FailureFilter:
 
 
 def _get_live_value(item: Difference) -> object:
-    """Return the real live value, whatever the order of its lists."""
+    """Return a difference's unhashed live value, with its lists sorted so that order does not count."""
     live = (item.unhashed or item).live
     if live is ABSENT:
         return live
@@ -274,7 +292,11 @@ def _get_live_value(item: Difference) -> object:
 
 
 def _parse_signal(value: FailureValue) -> DeploySignal:
-    """Return a stored `DeploySignal`. An unknown name, from a later release, counts as a case of doubt."""
+    """Return the `DeploySignal` whose name an earlier scan stored with a value.
+
+    A name that only a newer release knows becomes `FAILED_DEPLOY`: the failure may or may not have left the
+    value.
+    """
     return DeploySignal.__members__.get(value.evidence, DeploySignal.FAILED_DEPLOY)
 
 

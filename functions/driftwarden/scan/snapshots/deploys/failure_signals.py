@@ -31,7 +31,11 @@ from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
 
 @dataclass(frozen=True)
 class FailureSignalFinder:
-    """Checks whether a failed operation explains a resource's differences. `snapshot` predates it."""
+    """Checks whether a failed CloudFormation operation, and not an edit, left a resource's differences.
+
+    It compares the live values with `snapshot`, which is from before the operation, and with the properties
+    that the stack's events show.
+    """
 
     scanner: ResourceScanner
     operation: FailedOperation
@@ -92,7 +96,10 @@ class FailureSignalFinder:
         return not self._has_all_versions()
 
     def _has_all_versions(self) -> bool:
-        """Return whether the stack's events show each version that the resource may have."""
+        """Return whether the stack's events show every set of properties that the resource may have now.
+
+        After a failed update, there are up to two: as last deployed, and as the update tried to set them.
+        """
         return all(self._logical_id in version.recorded for version in self.operation.load_versions())
 
     @cached_property
@@ -102,9 +109,10 @@ class FailureSignalFinder:
         return build_stamp(state.records[self._logical_id], state.origin).declarations
 
     def _is_detached_for_deletion(self, item: Difference) -> bool:
-        """Return whether a deletion that failed halfway can have removed the value.
+        """Return whether a value is missing because CloudFormation began to delete the resource, and failed.
 
-        For example, IAM deletes a role only after its policies are gone.
+        For example, CloudFormation removes a role's policies first, because IAM deletes a role only after its
+        policies are gone.
         """
         rules = get_property(self.result.record.resource_type, item.path).rules
         if self._logical_id not in self.operation.undeleted or not is_within(item.path, rules.detachable):
@@ -112,7 +120,12 @@ class FailureSignalFinder:
         return item.live is ABSENT or is_deeply_empty(item.live)
 
     def _is_ruled_out(self, item: Difference) -> bool:
-        """Return whether the template, the snapshot or the events rule out the operation as the cause."""
+        """Return whether the failed operation cannot have caused a difference, which is therefore an edit.
+
+        That is so if the resource is known to be deployed as the template declares, if the snapshot shows a
+        change that the operation cannot have made, or if the value differs from every set of properties in
+        the stack's events.
+        """
         if not self._may_differ_from_template or self._has_changed_since_snapshot(item):
             return True
         if get_property(self.result.record.resource_type, item.path[:1]).is_resource_tags:
@@ -122,7 +135,12 @@ class FailureSignalFinder:
         )
 
     def _has_changed_since_snapshot(self, item: Difference) -> bool:
-        """Return whether the snapshot shows a change that the operation cannot have made."""
+        """Return whether the snapshot shows that the failed operation cannot have left a differing value.
+
+        If the operation reached the resource, it must have applied the current template, so that the
+        template's value should be live. If it did not, the earlier value must be known, so that the live
+        value is known to be new.
+        """
         if not (self.snapshot and self.snapshot.deployment):
             return False
         record = self.scanner.state.records[self._logical_id]
@@ -140,7 +158,10 @@ class FailureSignalFinder:
 
     @cached_property
     def _version_scans(self) -> list[ResourceScanResult]:
-        """The resource, compared with each set of properties in the stack's events. Never reported."""
+        """Scans of the resource against each set of properties in the stack's events, not the template.
+
+        They show whether CloudFormation deployed a live value. Their differences are never reported.
+        """
         return [self._rescan(version) for version in self.operation.load_versions()]
 
     def _rescan(self, version: RecordedVersion) -> ResourceScanResult:
@@ -156,9 +177,11 @@ class FailureSignalFinder:
         return rescan
 
     def _matches_version(self, item: Difference, rescan: ResourceScanResult) -> bool:
-        """Return whether the live value equals the properties in a stack event, which `rescan` compared.
+        """Return whether a stack event shows that CloudFormation deployed a difference's live value.
 
-        The lack of a difference counts only if the value really was compared.
+        `rescan` compared the resource with the properties in that event. It must have no difference at the
+        path, and must really have compared the value, which it does not if the value is unknown or
+        unreadable.
         """
         if rescan.live is None or _has_difference(rescan, item.path):
             return False

@@ -71,10 +71,11 @@ class WriterSearch:
     def _may_target(
         self, trail_record: TrailRecord, resource: ResourceState, changes: Sequence[Difference]
     ) -> bool:
-        """Return whether a write may concern the resource.
+        """Return whether a write in CloudTrail may have changed the resource.
 
-        It may if it names the resource, its parent or an id in the new values, or if it names no resource at
-        all.
+        The write must be a call to the resource's service. It counts if it names the resource, its parent, or
+        a generated id (such as `sg-0a1b2c3d`) in the changed values. It also counts if it names no resource
+        at all, because it then cannot be ruled out.
         """
         if not is_service_write(trail_record, resource.resource_type):
             return False
@@ -101,7 +102,10 @@ class WriterSearch:
         return trail_records
 
     def _list_callers(self, effects: SideEffects) -> set[str]:
-        """Return the ARNs of the sessions that updated this stack without a service role."""
+        """Return the ARNs of the principals that started this stack's updates that had no service role.
+
+        CloudFormation makes its API calls as that principal, so the ARNs identify the updates' own writes.
+        """
         stack_arn = self._state.origin.stack_arn
         names = {stack_arn}
         if match := re.search(r"/(?P<name>[^/]*)", stack_arn):  # The ARN ends with `stack/NAME/ID`.
@@ -149,7 +153,12 @@ def _is_part_of(trail_record: TrailRecord, operation: StackOperation, callers: s
 
 
 def _names_any(references: Any) -> bool:
-    """Return whether a request names a resource. One that CloudTrail omitted for its size names none."""
+    """Return whether a CloudTrail record identifies any resource, in a field such as `roleName` or `groupId`.
+
+    `references` are the record's request parameters and resources. If CloudTrail omitted the parameters
+    because they were too large, they identify no resource. The caller assumes that a write which identifies
+    no resource may have changed any.
+    """
     return any(
         _IDENTIFIER_FIELD.fullmatch(key) and any(iter_strings(value))
         for key, value in iter_fields(references)

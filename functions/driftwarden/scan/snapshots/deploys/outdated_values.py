@@ -38,9 +38,10 @@ _REASON: Final = (
 def mark_outdated_values(
     result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState, origins: OriginFinder
 ) -> ResourceScanResult:
-    """Fill in `outdated_paths`: the differences whose live value was correct before the stack update.
+    """List in `result.outdated_paths` the differences that a stack update may just not have reached yet.
 
-    `stored` has the hashes of the values that had no drift in the last scan outside a stack update.
+    Their live value had no drift in the last scan outside a stack update, as the hashes in `stored` show.
+    While an update is running, `omit_outdated_values` keeps them from counting as drift.
     """
     paths = []
     hash_property = cache(partial(_hash_property, result))
@@ -85,7 +86,10 @@ def find_leftover_signal(
 
 
 def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
-    """Return whether the snapshot knows a drift-free earlier value of a property, which can be "unset"."""
+    """Return whether the snapshot records what a property was when it last had no drift.
+
+    The record is either a hash of the value, or the fact that the property was unset.
+    """
     return (
         stored.correct_values is not None
         and stored.correct_values.get(build_property_key(name)) != NONE_CORRECT
@@ -110,9 +114,10 @@ def was_correct(
     correct: Mapping[str, str],
     hash_property: Callable[[str], str] | None = None,
 ) -> bool:
-    """Return whether the snapshot records a difference's live value, or its absence, as correct.
+    """Return whether a difference's live value, or its absence, had no drift in an earlier scan.
 
-    `hash_property` lets the differences of one result share the hash of each live property.
+    `correct` has the hashes of that scan's drift-free values. `hash_property` is an optional cached function
+    that hashes a live property, so that several differences need not hash it again.
     """
     name = str(item.path[0])
     hashes = correct.get(build_property_key(name))

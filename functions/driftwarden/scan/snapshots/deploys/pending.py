@@ -61,9 +61,11 @@ class PendingDeploy:
     origins: OriginFinder
 
     def adopt_applied(self, result: ResourceScanResult) -> ResourceSnapshot | None:
-        """Return the snapshot, updated to expect the scheduled changes that AWS has applied since.
+        """Return the snapshot, updated to expect the deferred changes that AWS has now applied.
 
-        Properties that AWS derives from those changes are updated too. Returns None if there is no snapshot.
+        For example, a stack update requested an engine upgrade, and the maintenance window has now passed.
+        Properties that AWS derives from the change, such as the default parameter group, are updated too. A
+        value that is critical or has an open finding is not. Returns None if there is no snapshot.
         """
         snapshot = self.stored
         if snapshot is None:
@@ -80,9 +82,12 @@ class PendingDeploy:
     def separate_edits(self, result: ResourceScanResult, now: str) -> ResourceScanResult:
         """Tell edits from the values that differ only because AWS has not finished applying an update.
 
-        `result.pending_differences` are live values that AWS is about to replace with the expected value.
-        Those that came from an edit are reported after all. A difference is suppressed for a while if AWS is
-        still applying an express-mode update that explains it.
+        `result.pending_differences` were set aside because AWS is about to replace their live value with the
+        expected value, for example in a maintenance window. If such a live value came from an edit, it is
+        added to the differences again.
+
+        A difference is suppressed for a while if AWS is still applying a stack update in express mode (in
+        which CloudFormation does not wait for resources) that explains it.
         """
         edits = []
         for item in result.pending_differences:
@@ -120,7 +125,12 @@ class PendingDeploy:
         return self.origins.find(result, [item], signal, is_reported=is_reported).is_deploy
 
     def _find_pending_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
-        """Return what explains a live value that AWS is about to replace with the expected value."""
+        """Return the indication that a stack update left a live value which AWS is about to replace.
+
+        For example, a database keeps its old engine version until the maintenance window. Returns `NONE` if
+        the value is an edit: it has an open finding, or it changed since the last scan without a stack
+        update.
+        """
         if overlaps(item.path, self.open_paths):
             return DeploySignal.NONE
         name = str(item.path[0])
@@ -132,9 +142,11 @@ class PendingDeploy:
         return DeploySignal.NONE
 
     def _find_express_signal(self, result: ResourceScanResult, item: Difference) -> DeploySignal:
-        """Return what explains a difference while AWS is still applying an express-mode stack update.
+        """Return the indication, or `NONE`, that a value differs only because AWS is still updating it.
 
-        The value can be left over from before the update, or be a temporary value of a new resource.
+        This applies after a stack update in express mode, in which CloudFormation does not wait for
+        resources. The value can be left over from before the update, or be a temporary value of a new
+        resource.
         """
         if item.suppression or not is_stabilizing(result, self.scanner):
             return DeploySignal.NONE
@@ -189,7 +201,10 @@ class PendingDeploy:
         return bool(self._encode(name, get_value(result.live, (name,))) == encoded)
 
     def _encode(self, name: str, value: Any) -> Any:
-        """Return the stored form of a value. A pending and a live one can differ in type and order."""
+        """Return a property's value as the snapshot stores it, with scalars as text and lists sorted.
+
+        AWS can return the same value with other types or in another order once it is no longer pending.
+        """
         return self.encoder.encode_value((name,), sort_lists(map_leaves(value, stringify_scalar)))
 
     def _was_correct(self, result: ResourceScanResult, item: Difference) -> bool:

@@ -55,9 +55,11 @@ class SideEffectChecker:
         stored: SideEffects | None,
         encoder: ValueEncoder,
     ) -> SideEffects | None:
-        """Return the changes of a resource that stack updates caused indirectly, or None if all are drift.
+        """Return a record of the changes that stack updates caused indirectly, or None if all are drift.
 
-        They are drift if another principal may have made them, or if CloudTrail cannot be read.
+        All are drift if CloudTrail shows that another principal may have changed the resource, or if
+        CloudTrail cannot be read. The `new` changes are also drift if no scan read the resource before the
+        update started.
 
         Args:
             known: The changes that an earlier scan suppressed, and whose values are still as in `stored`.
@@ -97,10 +99,11 @@ class SideEffectChecker:
         return effects.model_copy(update={"changes": recorded})
 
     def _add_deploy(self, resource: ResourceState, stored: SideEffects | None) -> SideEffects | None:
-        """Return the period to search, extended to this scan and with the latest stack update added.
+        """Return the period in which to search CloudTrail for edits, with the stack updates that ran in it.
 
-        Returns None unless the resource was read before that update started, because only such a read shows
-        that the change appeared across the update.
+        The period runs from the last scan without the changes to this scan. Returns None unless that earlier
+        scan read the resource before the latest update started, because only such a read shows that the
+        changes appeared across the update.
         """
         state = self._state
         start = state.deploy_started_at

@@ -35,7 +35,8 @@ class EarlierValues(NamedTuple):
     """The values from before a stack update that stay expected, by path.
 
     Attributes:
-        outside_capture: The values of properties that only scans have read.
+        outside_capture: The values of the properties that cdkd does not record, which is all of
+            them for CloudFormation.
         in_capture: The values that must override what cdkd recorded after the update.
     """
 
@@ -45,7 +46,11 @@ class EarlierValues(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class UnexplainedValueFinder:
-    """Compares the undeclared values of the resource `encoder.record` from before and after an update."""
+    """Finds the undeclared values that changed across a stack update, but not because of that update.
+
+    Those changes are edits, so their earlier values must stay expected. `old` and `new` describe the resource
+    `encoder.record` before and after the update.
+    """
 
     old: DeploySnapshot
     new: DeploySnapshot
@@ -97,9 +102,10 @@ class UnexplainedValueFinder:
         return comparable
 
     def _list_removed(self) -> list[PropertyPath]:
-        """List the declared values that cdkd did not record this time, but that were recorded or reported.
+        """List the declared paths that are missing from the live values that cdkd recorded after this update.
 
-        Someone may have removed them. Without this list, we would conclude that AWS never returns them.
+        A path counts only if cdkd recorded it after the previous update, or if it has an open finding.
+        Someone may have removed its value, which would otherwise pass for a value that AWS never returns.
         """
         if self.old.read_by != "cdkd":
             return []
@@ -121,7 +127,12 @@ class UnexplainedValueFinder:
                 yield path, expected
 
     def _is_adopted(self, path: PropertyPath) -> bool:
-        """Return whether to expect the new value at a path, given that its property's declaration changed."""
+        """Return whether a stack update of a property explains a changed undeclared value inside it.
+
+        If so, the new value becomes expected. A critical value needs proof: the new template must imply it,
+        by omitting the field. A value with an open finding is explained only if the update wrote that very
+        path.
+        """
         changes = [item for item in self._changes if overlaps(item.path, [path])]
         signal = DeploySignal.PROPERTY_CHANGED
         # An update that writes this very path can replace the value of an open finding. If it leaves that
@@ -136,7 +147,10 @@ class UnexplainedValueFinder:
 
     @cached_property
     def _changes(self) -> list[Difference]:
-        """What a scan would report if the update explained nothing. Declared values are not among them."""
+        """The differences between the undeclared values from before and after the stack update.
+
+        They are what a scan would report if the update explained none of them.
+        """
         earlier = self.new.undeclared_values
         for path in self._list_differing():
             earlier = replace_value(earlier, path, self._get_earlier_value(path))

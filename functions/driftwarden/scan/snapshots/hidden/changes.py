@@ -71,10 +71,11 @@ def find_hidden_changes(
 def _compare_policy_copies(
     result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
-    """Compare a policy that has a copy in each of several targets, such as roles.
+    """Compare the unknown values of an inline policy with their hashes, in each role, user or group.
 
-    All copies have the same expected values. One copy, unedited if possible, supplies the hashes to store,
-    and each is then compared with those.
+    IAM keeps a separate copy of the policy in each of those targets, but all copies should be equal. So one
+    copy, unedited if possible, supplies the hashes to store, and every copy is then compared with those
+    hashes.
     """
     edited = {item.target for item in result.differences}
     original = min(result.copies, key=lambda target: target in edited)
@@ -128,7 +129,10 @@ def _compare_values(
 
 
 def _clear_update_flag(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
-    """Keep a hash that was not compared, but stop a past stack update from explaining later values."""
+    """Return a stored hash without its `follows_update` flag, for a path that already has a difference.
+
+    With the flag, a later scan would attribute the next change of the value to a past stack update.
+    """
     return entry.model_copy(update={"follows_update": False})
 
 
@@ -138,7 +142,11 @@ def _add_possibly_unknown(
     record: ResourceState,
     scanner: ResourceScanner,
 ) -> dict[PropertyPath, HiddenValue]:
-    """Also return the values that are known now, but would not be without a request to AWS."""
+    """Return `unknown_now`, plus the values that would become unknown if a request to AWS failed.
+
+    They come from a dynamic reference, a lookup or a definition in S3. Hashing them while they are known lets
+    a later scan notice an edit even if that request is then denied.
+    """
     values = unknown_now
     if record.without_lookups or get_record_tokens(record):
         offline = resolve_baseline(record.without_lookups or record, scanner.state, OfflineResolver())
@@ -169,10 +177,11 @@ def _index_unknown(
 def excuse_unavailable(
     resource: ResourceResult, baseline: ResolvedBaseline, changes: HiddenChanges
 ) -> ResourceResult:
-    """Keep a denied or deleted dynamic reference from making the scan incomplete, if hashes cover it.
+    """Keep a denied or deleted dynamic reference from making the scan incomplete, if edits are still noticed.
 
-    Such a value is listed as not compared with the template (a `Gap`). If the snapshot has hashes for all of
-    it, edits are still noticed. The gap then loses its `fixable` flag, which is what makes a scan incomplete.
+    The referenced value cannot be compared with the template, and stays listed as not compared (a `Gap`). But
+    if the snapshot has hashes of all the live values at that path, an edit would change one. The `Gap` then
+    loses its `fixable` flag, which is what makes a scan incomplete.
     """
 
     def is_watched(path: PropertyPath) -> bool:

@@ -49,9 +49,10 @@ class HashCheck:
 
 @dataclass(frozen=True, kw_only=True)
 class HashChecker:
-    """Checks the values of the resource `encoder.record` whose declared value is or can become unknown.
+    """Detects edits of values that the template cannot verify, by comparing their hashes between scans.
 
-    `now` is ISO 8601, UTC.
+    These are the values of the resource `encoder.record` whose declared value is unknown, as with a `NoEcho`
+    parameter, or can become unknown, as with a dynamic reference. `now` is ISO 8601, UTC.
     """
 
     encoder: ValueEncoder
@@ -68,10 +69,11 @@ class HashChecker:
         *,
         was_compared_with_template: bool,
     ) -> HashCheck:
-        """Compare a value with its stored hash, `old`, or record it as the expected value.
+        """Compare a live value with its stored hash, `old`, or record it as the expected value.
 
-        It is recorded if it has no hash yet, if a stack update or an upgrade explains its change, or if it
-        `was_compared_with_template`, which is a better judge than the hash.
+        It is recorded if it has no hash yet, if a stack update or an upgrade of Driftwarden explains its
+        change, or if it `was_compared_with_template`, which is more reliable than the hash. The value of an
+        open finding is never recorded as expected.
         """
         if old is None:
             return self._record_as_expected(value)
@@ -160,9 +162,10 @@ class HashChecker:
         )
 
     def _matches(self, stored_hash: str, value: HiddenValue) -> bool:
-        """Return whether a stored hash is that of the live value.
+        """Return whether a stored hash is the hash of the live value.
 
-        A template can later declare one of the scalars that were hashed, so also try them all.
+        The hash normally covers only the live scalars that the template does not spell out. A later template
+        can spell out one of those, so the hash of all the live scalars is tried too.
         """
         return any(
             self.encoder.may_match(stored_hash, texts) for texts in (value.undeclared_scalars, value.scalars)
@@ -173,5 +176,9 @@ class HashChecker:
         return hash_declaration(record.without_lookups or record, path)
 
     def _sum_read_formats(self, path: PropertyPath) -> int:
-        """Return a number that changes if a release reads this property, or all ("*"), in a new format."""
+        """Return a number that changes when a Driftwarden upgrade reads the path's property in a new format.
+
+        It is the sum of the format versions of the property and of the whole resource ("*"). A new sum
+        explains a new hash without an edit.
+        """
         return sum(n for name, n in get_read_formats(self.encoder.record).items() if name in (path[0], "*"))

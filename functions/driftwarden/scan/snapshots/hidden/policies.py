@@ -50,7 +50,11 @@ def check_hidden_policies(
     context: ComparisonContext,
     origins: OriginFinder,
 ) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
-    """Suppress other stacks' partly unknown policies, unless their hashes show an edit.
+    """Suppress the differences for policies that another stack declares with secret or unknown parts.
+
+    Such a policy cannot be fully checked against that stack's template, so its hash is compared between
+    scans. It stays a finding if it changed without an update of that stack, or has more wildcards than
+    declared.
 
     Returns:
         The result with those differences suppressed, and the hashes to store, by the hash of their path.
@@ -86,7 +90,11 @@ def _build_trusted_entry(
     context: ComparisonContext,
     origins: OriginFinder,
 ) -> ForeignPolicySnapshot | None:
-    """Return the entry to store if the live policy is taken to be the other stack's, or else None."""
+    """Return the hash to store if a live policy counts as deployed by another stack, or None to report it.
+
+    That stack must declare the policy's known parts, and no fewer wildcards. The policy must also be read for
+    the first time, be unchanged, or have changed with an update of that stack without being critical.
+    """
     revision = _find_revision(item, result, context)
     if not revision:
         return None
@@ -109,7 +117,7 @@ def _build_trusted_entry(
 
 
 def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
-    """Return the revision of the other stack that declares a policy, provided that no wildcard was added.
+    """Return an id of the last update of the stack that declares a policy, unless wildcards were added.
 
     Returns:
         `_DEPLOYING` if that stack has no revision at the moment. "" if no stack declares the policy's known

@@ -94,8 +94,9 @@ def _iter_elements(
 ) -> Iterator[tuple[PropertyPath, Any, Any]]:
     """Yield (path, expected, live) for the elements of a keyed list that contain an unknown value.
 
-    Those whose key is unknown too are yielded together, at the list's path. Their live value is ABSENT unless
-    as many live elements match as are declared. Elements that other resources attach do not count.
+    Elements whose key is unknown too are yielded together as one list, at the list's path. They are matched
+    with live elements by their other fields, ignoring the elements that other resources attach. The live
+    value is ABSENT unless as many live elements match as are declared.
     """
     for key, item in expected.items():
         if MASK not in key and contains_unknown(item):
@@ -118,7 +119,11 @@ def _iter_elements(
 
 
 def _iter_matched(expected: Any, live: Any) -> Iterator[str]:
-    """Yield the live scalars in the fields that are unknown, so that order and new defaults do not count."""
+    """Yield as text each live scalar in a field whose declared value is unknown.
+
+    Only these scalars are hashed, so that neither the order of a list nor a new default in another field
+    looks like an edit.
+    """
     if live is ABSENT or not contains_unknown(expected):
         return
     live = try_parse_json(live)

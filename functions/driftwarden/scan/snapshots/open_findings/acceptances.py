@@ -27,7 +27,8 @@ def list_acceptances(state: StackState, result: ResourceScanResult) -> list[Acce
 def find_accepted_captures(state: StackState) -> dict[str, list[PropertyPath]]:
     """Return the paths at which `drift --accept` wrote a live value into cdkd's state file, by logical id.
 
-    `cdkd drift` expects these values although the template has others. So does `drift` without `--strict`.
+    `cdkd drift` expects these values although the template has others. `driftwarden drift` without `--strict`
+    must agree with it, and so uses these paths to expect the same values.
     """
     paths: dict[str, list[PropertyPath]] = {}
     for name, record in state.records.items():

@@ -48,8 +48,8 @@ class CheckedResource(NamedTuple):
     """A resource's result after its earlier findings were checked.
 
     Attributes:
-        result: It has an added difference for each finding that stays open although the comparison no longer
-            reports it.
+        result: The result, with an added difference for each finding that stays open although the comparison
+            no longer reports it.
         retained_paths: The paths of those added differences.
     """
 
@@ -95,9 +95,11 @@ class ResourceLocator:
         return matches[0].logical_id
 
     def _find_lasting_child(self, finding: TrackedFinding, resource_hash: str) -> str | None:
-        """Return the logical id of the resource that now defines a finding's child, or None.
+        """Return the logical id of the resource that now defines the child in a finding, or None.
 
-        This applies only to a child that stays in AWS when the resource that defines it is replaced.
+        This applies only to a child that stays in AWS when the resource that defines it is replaced. Its
+        finding stores a hash of the child's id (`resource_hash`), and so can follow the child to the new
+        resource.
         """
         if not resource_hash:
             return None
@@ -109,16 +111,20 @@ class ResourceLocator:
         return next(iter(names), None)
 
     def _match_masked_id(self, stored: Expectation) -> list[ResourceState]:
-        """Several resources can have the same masked id, such as `orders-***`, so also match the identity."""
+        """Return the resources that match a finding's stored hashes of the masked id and of the identity.
+
+        The masked physical id is not enough, because several resources can share one, such as `orders-***`.
+        The identity is the hash from `identify_resource`.
+        """
         candidates = self._by_identity.get(stored.identity, ())
         return [item for item in candidates if self._hash_masked_id(item) == stored.resource]
 
     @cached_property
     def _by_physical_id(self) -> Mapping[tuple[str, str], list[ResourceState]]:
-        """The resources by type and by the hash of their unredacted physical id.
+        """The stack's resources, by type and by the hash of their unredacted physical id.
 
-        These hashes stay in memory, so they need no redaction. Redaction leaves an id without a secret as it
-        is, so its stored hash matches.
+        A finding stores the hash of the redacted id, which is the same hash if the id has no secret. The
+        hashes here are never stored, so they cannot leak a secret.
         """
         return group_by(self._records.values(), lambda r: (r.resource_type, hash_value(r.physical_id)))
 
@@ -132,7 +138,9 @@ class ResourceLocator:
 
 
 class OpenFindingChecker:
-    """Checks the open and ignored findings of a stack's history against one scan.
+    """Decides which of a stack's earlier findings, open or ignored, close in this scan.
+
+    A finding closes only if the scan can tell why its difference is gone. Otherwise it is reported again.
 
     Args:
         scanner: The scanner of the stack.
@@ -186,7 +194,7 @@ class OpenFindingChecker:
         return found
 
     def list_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
-        """List the paths of the findings that `list_open` returns for a scanned resource."""
+        """List the paths of a resource's open findings, whose live values must not become expected."""
         findings = self.list_open(result.record.logical_id)
         return [
             path for item in findings for path in list_property_paths(result.record.resource_type, item.path)
@@ -198,9 +206,10 @@ class OpenFindingChecker:
         return overlaps(path, [parse_path(finding.path) for finding in findings if finding.path])
 
     def list_still_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
-        """List the paths of the findings that stay open if their expected value is unknown.
+        """List the paths of a resource's findings whose edit may still be live.
 
-        Those are the findings whose live value was neither restored nor overwritten by a stack update.
+        A finding is left out if its value was restored, removed, or overwritten by a stack update, or if it
+        is about an unmanaged child. The live values at the listed paths must not be hashed as expected.
         """
         paths = []
         index = EntryIndex(result.record.resource_type)
@@ -213,9 +222,11 @@ class OpenFindingChecker:
         return paths
 
     def check(self, result: ResourceScanResult) -> CheckedResource:
-        """Close or keep a resource's earlier findings, and attach the hashes that the next check needs.
+        """Close a resource's earlier findings, or keep them open, and return its updated result.
 
-        Closures are recorded in `ends`. Each unsuppressed difference gets those hashes as its `evidence`.
+        Closures are recorded in `ends`. A finding that stays open although the comparison no longer reports
+        it is added as a difference. Each unsuppressed difference gets the hashes (`evidence`) by which the
+        next scan can tell whether it was fixed.
         """
         findings = self._findings.get(result.record.logical_id, ())
         result = replace(result, earlier_findings=findings)
@@ -226,7 +237,11 @@ class OpenFindingChecker:
     def _check_policy_copies(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> CheckedResource:
-        """Check a policy that has a copy of its document on each of several targets, such as roles."""
+        """Check the earlier findings of an inline policy separately for each role, user or group that has it.
+
+        IAM keeps a separate copy of the document in each of those targets. The findings of a target that the
+        policy no longer has are closed.
+        """
         by_target = group_by(findings, lambda finding: find_target(result, parse_path(finding.path)))
         outside_document = self._check_findings(isolate_copy(result, NO_TARGET), by_target.pop(NO_TARGET, ()))
         differences = list(outside_document.result.differences)
@@ -257,12 +272,16 @@ class OpenFindingChecker:
         return CheckedResource(checked, [item.path for item in retained])
 
     def check_all(self, results: Sequence[ResourceScanResult]) -> list[ResourceScanResult]:
-        """Apply `check` in a scan that has no snapshot to compare with."""
+        """Check Lambda code and each resource's earlier findings, in a scan without a snapshot."""
         verified = verify_code(self._scanner, results, {})
         return [self.check(result).result for result in verified]
 
     def _decide_all(self, result: ResourceScanResult, findings: Sequence[TrackedFinding]) -> list[Difference]:
-        """Record the findings that close. Return a difference for each that is open but not reported."""
+        """Decide which of a resource's earlier findings close, and record those in `ends`.
+
+        Returns a difference for each finding that stays open although the comparison no longer reports it. A
+        scan that is not strict returns none, because it must agree with `cdkd drift`.
+        """
         if not findings:
             return []
         name = result.record.logical_id

@@ -45,12 +45,12 @@ from driftwarden.secrets.text.references import MASK
 
 
 class _PreviousFinding(NamedTuple):
-    """The finding that a difference continues.
+    """The finding of an earlier scan that a difference belongs to, so that no second finding opens.
 
     Attributes:
-        key: Its key in the history, or "" if the difference is new.
-        is_unchanged: Whether it had the same live value.
-        hash: Its stored hash, if it has the same path.
+        key: The finding's key in the history, or "" if the difference is new.
+        is_unchanged: Whether the finding had the same live value.
+        hash: The stored hash of the finding's live value, if the finding has the same path.
     """
 
     key: str = ""
@@ -69,9 +69,10 @@ class EvidenceBuilder:
     def add_to_reported(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> list[Difference]:
-        """Return a resource's differences, each with `evidence` for the next scan unless it is suppressed.
+        """Return a resource's differences, each with its `evidence` filled in unless it is suppressed.
 
-        `findings` are the resource's earlier findings, which the differences may continue.
+        The evidence has the hashes by which the next scan can tell whether the difference was fixed. It also
+        names the one of the earlier `findings`, if any, that already reports the difference.
         """
         moved = find_moved_findings(result, findings, self.hasher)
         findings = [finding for finding in findings if finding not in moved.values()]
@@ -94,11 +95,11 @@ class EvidenceBuilder:
     def omit_unread_additions(
         self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
     ) -> ResourceScanResult:
-        """Drop the already reported unmanaged children whose details could not be read in this scan.
+        """Drop the differences for already reported unmanaged children whose details could not be read now.
 
-        Without its details, such a child would look as if it had changed. It is kept only if its entry in the
-        listing did change. The failed read is reported as not compared, so the finding stays open, or
-        suppressed, with its earlier value.
+        Without its details, such a child would look as if it had changed. Its difference is kept if the list
+        call, which did succeed, shows a change. The failed read is reported as not compared, so the finding
+        stays open, or suppressed, with its earlier value.
         """
         known = {finding.path: finding.evidence.observation or Observation() for finding in findings}
 
@@ -160,7 +161,11 @@ class EvidenceBuilder:
         unclaimed: dict[str, TrackedFinding],
         index: EntryIndex,
     ) -> Evidence:
-        """Return the evidence for a difference, with the earlier finding that it continues."""
+        """Return a difference's `Evidence`: hashes of its live value and of its expected value's sources.
+
+        The evidence also names the earlier finding that already reports the difference, if any, and says
+        whether the value has changed since.
+        """
         masked_path = result.mask_path(item)
         value = item.live
         if masked_path and item.kind is not Kind.ADDITION:
@@ -196,10 +201,11 @@ class EvidenceBuilder:
         value: Any,
         live_hash: str,
     ) -> _PreviousFinding:
-        """Find the earlier finding that a difference continues.
+        """Find the earlier finding that already reports a difference, even if its path is masked differently.
 
-        `unclaimed` has the findings by path and by hash. A match by masked path removes that entry, so that
-        no second difference takes it.
+        `unclaimed` has the earlier findings by path, and also by the hash of their value. A finding that
+        matches by its masked path is removed from it, because several differences can have the same masked
+        path.
         """
         same_value = None
         if live_hash:
@@ -258,10 +264,10 @@ class EvidenceBuilder:
     def _find_regrouped(
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> TrackedFinding | None:
-        """Return the earlier finding of the same edit, if one reports a whole list and the other an element.
+        """Return the earlier finding of an edit whose path moved between a whole list and an element.
 
-        A list is reported as a whole while one of its keys is a secret, so this happens when a key becomes a
-        secret or stops being one.
+        A list is reported as a whole while the key of one of its elements is a secret. So the same edit moves
+        to another path when a key becomes a secret or stops being one.
         """
         if item.parent is None or format_path(item.parent.path) not in unclaimed:
             return self._find_element_finding(result, item, unclaimed)
@@ -273,7 +279,11 @@ class EvidenceBuilder:
     def _find_element_finding(
         self, result: ResourceScanResult, item: Difference, unclaimed: dict[str, TrackedFinding]
     ) -> TrackedFinding | None:
-        """Return the first open finding of a list's elements, if together they explain the whole change."""
+        """Return an earlier finding about a list element, for a difference that now reports the whole list.
+
+        The list must equal its expected value apart from the elements that open findings already report. The
+        first of those findings is returned. Otherwise the list has a new edit, and the result is None.
+        """
         baseline = result.resolved_baseline
         if baseline is None or not isinstance(item.live, list):
             return None
@@ -302,15 +312,19 @@ class EvidenceBuilder:
 
 
 def build_deploy_mask(live: Any, live_hash: str) -> DeployMask:
-    """Return what lets a later scan recognize a value that is masked during a stack update.
+    """Return a fingerprint of a live value that is reported masked because a stack update is running.
 
-    That is its keyed hash from `hash_live_value`, and the number of texts in it as a fallback.
+    A later scan uses it to recognize the unmasked value as the same edit. It has the value's keyed hash, and
+    the number of texts in the value as a fallback for when the hashes are not comparable.
     """
     return DeployMask(hash=live_hash, size=len(list(iter_texts(live))))
 
 
 def _has_masked_value(finding: TrackedFinding, live: Any, live_hash: str) -> bool:
-    """Return whether the last scan masked this live value because of a stack update."""
+    """Return whether a live value is the one that a finding showed masked while a stack update ran.
+
+    It is compared by keyed hash if possible, and otherwise by the number of texts in it.
+    """
     mask = finding.value.deploy_mask
     if mask is None:
         return False
@@ -322,7 +336,11 @@ def _has_masked_value(finding: TrackedFinding, live: Any, live_hash: str) -> boo
 def _claim_masked_path(
     item: Difference, unclaimed: dict[str, TrackedFinding], live_hash: str
 ) -> TrackedFinding | None:
-    """Remove and return the finding of a difference whose key the last scan masked because of an update."""
+    """Find a difference's earlier finding whose path was masked because a stack update was running.
+
+    For example, the finding is at `Tags.***`, and the difference now shows the tag's key. Both must have the
+    same parent path and value. The finding is removed from `unclaimed`, so that it matches only once.
+    """
     if all(map(is_plain_name, iter_strings(item.path[1:]))):
         return None
     for path, finding in unclaimed.items():
@@ -333,9 +351,9 @@ def _claim_masked_path(
 
 
 def _only_adds_details(seen: Observation, finding: TrackedFinding | None) -> bool:
-    """Return whether an unmanaged child is listed as in the last scan, which could not read its details.
+    """Return whether an unmanaged child only looks changed because the last scan could not read its details.
 
-    Details that appear now are then not a new edit.
+    That is so if the list call still returns the same entry for the child. The details are then no new edit.
     """
     if finding is None or finding.evidence.observation is None:
         return False
@@ -344,7 +362,10 @@ def _only_adds_details(seen: Observation, finding: TrackedFinding | None) -> boo
 
 
 def _has_same_edit(seen: Observation, now: Expectation, finding: TrackedFinding | None) -> bool:
-    """Return whether an update has changed a finding's list or element, but none of its changed fields."""
+    """Return whether a finding still has the same edited fields after a stack update changed its list.
+
+    The list or element as a whole then has a new value, which must not count as a second edit.
+    """
     if finding is None or finding.evidence.observation is None or finding.evidence.expectation is None:
         return False
     is_redeclared = finding.evidence.expectation.declared != now.declared
@@ -361,9 +382,10 @@ def _recall_expected(seen: Observation, live_value: Any) -> Any:
 
 
 def _mask_values(seen: Observation) -> Observation:
-    """Remove the expected value and the unkeyed hashes from an observation whose value is now a secret.
+    """Return what a finding stores about its value, without the parts that could reveal a secret.
 
-    For example, the template may have moved the value into a `NoEcho` parameter.
+    The expected value is masked, and the unkeyed hashes are dropped. This is needed when a reported value
+    becomes a secret, for example because the template moves it into a `NoEcho` parameter.
     """
     if seen.expected is not None:
         seen = replace(seen, expected=MASK)

@@ -33,9 +33,10 @@ from driftwarden.state.acceptances import hash_scope
 
 
 class ExpectationBuilder:
-    """Hashes the template and whatever else supplies the expected values of one stack.
+    """Hashes the sources of a stack's expected values: templates, cdkd's state file and the snapshot.
 
-    `snapshot_id` is empty if no snapshot was compared.
+    A finding stores these hashes. When its difference disappears, they show whether the edit was undone or
+    the expected value changed. `snapshot_id` is empty if no snapshot was compared.
     """
 
     def __init__(self, scanner: ResourceScanner, snapshot_id: str) -> None:
@@ -82,9 +83,10 @@ class ExpectationBuilder:
         return self._expectations.setdefault(expectation, expectation)
 
     def select_references(self, record: ResourceState) -> dict[str, Any] | None:
-        """Return the redacted properties that only name resources of the stack, or None if there are none.
+        """Return the properties whose values are all physical ids from the same stack, redacted, or None.
 
-        A finding stores them, because a read can need them: an inline policy is found through its `Roles`.
+        A finding stores them, because reading its resource again can need them. For example, an inline policy
+        can only be read through the roles in its `Roles`.
         """
         found = {}
         for name, value in record.properties.items():
@@ -94,14 +96,14 @@ class ExpectationBuilder:
         return dict(to_json_value(self._scanner.resolver.redactor.redact(found))) or None
 
     def _get_hashers(self, record: ResourceState) -> tuple[DeclarationHasher, DeclarationHasher]:
-        """Return the hashers of a resource's template and of cdkd's capture."""
+        """Return cached hashers of a resource's template and of the live values that cdkd recorded."""
         if record.logical_id not in self._hashers:
             captured = replace(record, properties=record.cdkd_capture or {})
             self._hashers[record.logical_id] = DeclarationHasher(record), DeclarationHasher(captured)
         return self._hashers[record.logical_id]
 
     def _identify_deploy(self, record: ResourceState) -> tuple[DeployStamp, str]:
-        """Return a resource's stamp, and a hash of its declarations with the stack's tags."""
+        """Return a resource's `DeployStamp`, and a hash of its declared properties and stack tags."""
         if record.logical_id not in self._deploys:
             stamp = build_stamp(record, self._scanner.state.origin)
             tags = hash_redacted(record.stack_tags, self._scanner)
@@ -109,7 +111,10 @@ class ExpectationBuilder:
         return self._deploys[record.logical_id]
 
     def _hash_attachments(self, record: ResourceState, name: str) -> str:
-        """Hash the attachments, from any stack, of the list or child collection `name`.
+        """Hash the declarations of the resources, in any stack, that may add to the list or children `name`.
+
+        For example, a policy resource adds to a role's `Policies`. A new hash shows that a stack update
+        changed such a resource.
 
         Returns:
             "" if there are none. Nothing attaches to a property that is declared as a scalar or object.
@@ -125,7 +130,11 @@ class ExpectationBuilder:
         return self._attachments[key]
 
     def _find_attachments(self, record: ResourceState, name: str) -> dict[str, Any]:
-        """Return the properties of each resource that may attach to `record`."""
+        """Return the properties of each resource that may add to `record`, as a policy does to a role.
+
+        These are the stack's resources of the same service that name `record` by id or ARN, and other stacks'
+        resources that add to its property `name`.
+        """
         attached = {}
         for identifier in (record.physical_id, str(record.attributes.get("Arn"))):
             for other in self._referrers.get(identifier, ()):
@@ -155,7 +164,10 @@ def hash_redacted(value: Any, scanner: ResourceScanner) -> str:
 
 
 def may_attach(other: ResourceState, record: ResourceState) -> bool:
-    """Return whether `other` is another resource of the same service, as a policy is for a role."""
+    """Return whether `other` could add values to `record`, as a policy resource does to a role.
+
+    As an approximation, any other resource of the same AWS service could.
+    """
     service = record.resource_type.rpartition("::")[0] + "::"
     return other.logical_id != record.logical_id and other.resource_type.startswith(service)
 

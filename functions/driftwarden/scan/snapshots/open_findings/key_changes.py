@@ -36,10 +36,11 @@ def restore_hashes(before: FindingHistory, after: FindingHistory) -> FindingHist
 
 
 def repeat_unchecked_values(before: FindingHistory, after: FindingHistory) -> FindingHistory:
-    """Return `after` with a new revision for each masked value that has no comparable earlier hash.
+    """Return the history `after`, changed to report again each masked value that may have been edited unseen.
 
-    Call it when a scan can use the snapshot again after a lasting failure. Nothing shows whether such a value
-    was edited in the meantime, so it is reported again, marked as a possible repeat.
+    Call it when a scan can use the snapshot's HMAC key again after a lasting failure. If a finding has no
+    earlier hash made with that key, nothing shows whether its value was edited again in the meantime. So the
+    finding gets a new revision, marked as a possible repeat.
     """
     rehashed = _find_rehashed(before, after)
     findings = []

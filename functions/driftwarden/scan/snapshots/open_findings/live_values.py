@@ -84,14 +84,18 @@ def get_stored_hash(finding: TrackedFinding) -> str:
 
 
 def is_comparable(first: str, second: str) -> bool:
-    """Return whether two results of `hash_live_value` have the same key."""
+    """Return whether two results of `hash_live_value` were made with the same HMAC key."""
     return bool(first) and first.partition(":")[0] == second.partition(":")[0]
 
 
 def check_live_value(
     result: ResourceScanResult, finding: TrackedFinding, hasher: SecretHasher, index: EntryIndex | None = None
 ) -> LiveValue:
-    """Return the live value of a finding. `result` is that of a resource that was read."""
+    """Return the live value at a finding's path, and whether it changed since the finding reported it.
+
+    `result` must be from a successful read. If the path has a masked key, as in `Tags.***`, the finding's
+    keyed hash identifies the entry.
+    """
     path = parse_path(finding.path)
     if result.copies:
         result = result.select_copy(get_target(path))
@@ -124,9 +128,11 @@ def check_live_value(
 def _compare_shown_value(
     result: ResourceScanResult, finding: TrackedFinding, path: PropertyPath, value: Any, *, hash_differs: bool
 ) -> LiveValue:
-    """Compare a live value with the finding's value in redacted form, after no keyed hash matched.
+    """Tell whether a live value changed, by comparing its redacted form with what the finding reported.
 
-    `hash_differs` says that the keyed hash was usable, so its mismatch shows a change even of a masked value.
+    This is the fallback when the finding's keyed hash did not match. If that hash was made with the current
+    key (`hash_differs`), the mismatch shows that even a masked value changed. Otherwise `is_changed` is None
+    for a masked value.
     """
     shown = result.redact(Difference(path=path, live=value, kind=finding.kind)).live
     if MASK not in str(shown) and hash_shown_value(shown) == (finding.revisions.current or finding).live_hash:
@@ -170,7 +176,10 @@ def read_live_value(
 
 
 def _is_unread(result: ResourceScanResult, path: PropertyPath) -> bool:
-    """Return whether the live value at a path was not read. An unknown expected value does not count."""
+    """Return whether the scan failed to read the live value at a path.
+
+    A path that was not compared only because its expected value is unknown or masked was still read.
+    """
     expected_gaps = []
     if result.resolved_baseline:
         expected_gaps = [(gap.path, gap.reason) for gap in result.resolved_baseline.gaps]

@@ -22,9 +22,10 @@ from driftwarden.secrets.text.references import MASK
 
 
 def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: SecretHasher) -> str:
-    """Hash the fields of a child that stay the same when it is confirmed, as a subscription's endpoint does.
+    """Hash the fields that identify an unmanaged child both before and after someone confirms it.
 
-    Returns "" if they contain a secret and there is no HMAC key.
+    For example, an SNS subscription gets a new path when its recipient confirms it, but keeps its endpoint.
+    Returns "" if the fields contain a secret and there is no HMAC key.
     """
     names = addition.collection.lasting_fields
     values = [addition.listed.get(name) for name in names]
@@ -43,7 +44,11 @@ def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: 
 def find_moved_findings(
     result: ResourceScanResult, findings: Sequence[TrackedFinding], hasher: SecretHasher
 ) -> dict[PropertyPath, TrackedFinding]:
-    """Return the findings of children that awaited confirmation and have a new path now, by that path."""
+    """Return the findings of unconfirmed children whose path has changed since, by their new path.
+
+    For example, an SNS subscription gets its id when the recipient confirms it. It should keep its finding
+    instead of opening a second.
+    """
     pending = {
         seen.pending_hash: finding
         for finding in findings

@@ -54,20 +54,23 @@ class UnreportedFinding:
 
     @property
     def is_redeclared(self) -> bool:
-        """Whether a template now says something else about the path."""
+        """Whether the finding's path, or a resource that adds to it, is declared differently than before."""
         return (self.now.declared, self.now.attachments) != (self.before.declared, self.before.attachments)
 
     @property
     def is_renumbered(self) -> bool:
-        """Whether the same entry is still reported, but its masked path has another number or mask now."""
+        """Whether a finding with a masked path, such as `Tags.***`, is now reported under another path.
+
+        Masked keys are numbered by position, so the same entry can get another number, or another mask.
+        """
         paths = (item.path for item in self.result.differences if not item.suppression)
         return MASK in self.finding.path and self.live.path in paths
 
     def has_outlasted_deploy(self, hasher: SecretHasher) -> bool:
         """Return whether an edit of an undeclared field is still live after a stack update changed its list.
 
-        This matters only if the snapshot with the field's earlier value was lost. Otherwise the comparison
-        reports the field again by itself.
+        If so, the finding must stay open. Returns False unless the snapshot with the field's earlier value
+        was lost, because with that snapshot the comparison reports the field again by itself.
         """
         seen = self.finding.evidence.observation
         baseline = self.result.resolved_baseline
@@ -81,14 +84,15 @@ class UnreportedFinding:
         return has_undeclared_edit(set(seen.fields), encode(self.live.value), encode(declared))
 
     def is_explained(self) -> bool:
-        """Return whether the comparison passed the live value for a good reason, so the finding can close.
+        """Return whether the lack of a difference proves the live value right, so the finding can close.
 
-        A known expected value, a default or a comparison rule is such a reason. An unknown value matches
-        anything, and a newly recorded value matches itself, so neither is. The first case that applies
-        decides:
+        It does if the value matched a known expected value, a default or a comparison rule. It does not if
+        the expected value is unknown, which matches anything, or was just copied from the live value. The
+        first case that applies decides:
 
         1. The value was compared with a hash from the same snapshot as before: yes.
-        2. The hash of the template's code is known: yes if the live code has it.
+        2. The value is a function's code, and the hash of the template's code is known: yes if the hashes
+           match.
         3. The declared value is unknown or masked, or was not compared: no.
         4. Otherwise yes, if the expected value is the same as before, is declared, or is implied, as a
            default is. But an undeclared value must not match merely because another resource attaches an
@@ -114,7 +118,7 @@ class UnreportedFinding:
         return self.live.path[0] in (self.result.record.cdkd_capture or ())
 
     def _has_same_expectation(self) -> bool:
-        """Return whether the comparison used the expected value against which it reported the finding."""
+        """Return whether this scan expected the same value as the scan that last reported the finding."""
         before = self.before
         now = self.now
         if not self._can_compare_expectations() or before.declared != now.declared:
@@ -134,20 +138,32 @@ class UnreportedFinding:
         return self._can_compare_expectations() and self.before.snapshot == self.now.snapshot
 
     def _can_compare_expectations(self) -> bool:
-        """Return whether `before` is from a comparison that reported the finding, for the same resource."""
+        """Return whether the stored hashes (`before`) describe the value that the edit differed from.
+
+        They do not if the resource was replaced, or if the finding has since been kept open, or closed
+        unfixed, without a real comparison.
+        """
         seen = self.finding.evidence.observation
         if self.finding.closure.remains_live or (seen and seen.is_unproven):
             return False
         return self.before.identity == self.now.identity
 
     def _has_declared_value(self, declared: Any) -> bool:
-        """Return whether the template's value covers what the finding reported."""
+        """Return whether matching the template shows that the value in a finding is right.
+
+        It does not if the live value is absent. Nor does it if the snapshot reported undeclared fields of a
+        list or object whose declaration is unchanged, because the template says nothing about those fields.
+        """
         # A snapshot reports the undeclared fields of a declared list, which the template does not explain.
         is_partial = self.finding.evidence.from_snapshot and isinstance(declared, list | Mapping)
         return self.live.value is not ABSENT and (self.is_redeclared or not is_partial)
 
     def _has_implied_value(self) -> bool:
-        """Return whether an undeclared value is a default, or belongs to AWS or to another resource."""
+        """Return whether an undeclared live value is known to be right without an earlier read.
+
+        That is so if it is the default, or if AWS or another resource manages it. Without a known default, an
+        absent, false or empty value is right too, unless only the snapshot knew the expected value.
+        """
         path = self.live.path
         value = self.live.value
         live = self.result.live or {}
@@ -212,7 +228,11 @@ def scan_without(
 
 
 def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
-    """Return whether neither a stack update nor a new snapshot has renewed the expected value."""
+    """Return whether two scans took their expected value from the same earlier read of the resource.
+
+    That read is in the snapshot or in cdkd's state file. A stack update or a new snapshot can replace it with
+    a read that includes the edit.
+    """
     return (
         before.snapshot == now.snapshot
         and before.deploy == now.deploy
@@ -222,7 +242,10 @@ def _has_same_earlier_read(before: Expectation, now: Expectation) -> bool:
 
 
 def _find_initial_value(resource_type: str, live: Properties, path: PropertyPath) -> Any:
-    """Return the value that AWS sets at a path, on its own or as a part of its top-level property."""
+    """Return the default that AWS sets at a path if the template omits it.
+
+    If the field has no known default of its own, it is looked up in the default of its top-level property.
+    """
     neighbours = get_value(live, path[:-1])
     value = get_property(resource_type, path).get_initial_value(neighbours, live)
     if value not in (ABSENT, UNKNOWN):

@@ -18,7 +18,7 @@ from driftwarden.storage.s3 import ReportBucket
 
 
 class SnapshotObjects:
-    """The primary object and its backup. Call `load` first.
+    """Reads and writes a stack's snapshot in S3, as a primary object and a backup. Call `load` first.
 
     Attributes:
         loaded: The primary object, or else its backup. None if neither is usable.
@@ -41,7 +41,7 @@ class SnapshotObjects:
         return self.loaded or StackSnapshot(stack="", region="", resources={})
 
     def load(self, stack: StackId) -> None:
-        """Read both objects. Raises PublishError if an S3 request fails."""
+        """Read the stack's snapshot and its backup from S3. Raises PublishError if a request fails."""
         self.stack = stack
         key = build_snapshot_key(stack)
         body, self._etag = self._bucket.get(key) or (None, None)
@@ -57,7 +57,10 @@ class SnapshotObjects:
         self._is_backup_missing = backup_body is None
 
     def preserve(self, key: str) -> Notice:
-        """Copy one of the `invalid` objects, and return a notice for the report. Raises PublishError."""
+        """Copy a snapshot object that could not be parsed, so that it can be inspected after it is replaced.
+
+        Returns a notice for the report. Raises PublishError if an S3 request fails.
+        """
         error = self.invalid[key]
         notice = preserve_invalid(self._bucket, key, error, build_corrupt_prefix(self.stack))
         if self._primary:
@@ -67,7 +70,7 @@ class SnapshotObjects:
         return notice.append("Its backup is used.")
 
     def save(self, snapshot: StackSnapshot) -> None:
-        """Write both objects, unless they are up to date. Raises PublishError."""
+        """Write the snapshot and its backup to S3, unless they are up to date. Raises PublishError."""
         if snapshot == self._primary == self._backup:
             return
         body = snapshot.to_json_bytes()

@@ -58,7 +58,7 @@ class DeployStamp(LenientModel):
         return (self.deployed_at or self.state_etag) != (before.deployed_at or before.state_etag)
 
     def is_updated_since(self, before: "DeployStamp") -> bool:
-        """Return whether a stack update has written the resource."""
+        """Return whether a stack update has certainly changed the resource since the stamp `before`."""
         return self.may_be_updated_since(before) and self.revision != before.revision
 
 
@@ -152,7 +152,9 @@ class SideEffects(LenientModel):
 
 
 class UnresolvedSnapshot(LenientModel):
-    """The live value at a path whose declared value is unknown, or can become unknown.
+    """Hashes that reveal an edit of a value that the template cannot verify, such as a `NoEcho` parameter.
+
+    They are also kept for a value that is known now but can become unknown, such as a dynamic reference.
 
     Attributes:
         expected: Hash of the value that has been expected since the time `since`.
@@ -176,10 +178,10 @@ class UnresolvedSnapshot(LenientModel):
 
 
 class ForeignPolicySnapshot(LenientModel):
-    """A policy that the resource's stack does not declare.
+    """A hash that reveals an edit of a policy which another stack attaches with secret or unknown parts.
 
     Attributes:
-        expected: Keyed hash of the document that is taken to be another stack's, or "" if there is none.
+        expected: Keyed hash of the policy as the other stack is assumed to have deployed it, or "".
         revision: Identifies that stack's latest update, as of the last scan. Empty while the policy is a
             finding, so that no later update can explain it.
     """
@@ -275,11 +277,12 @@ class ResourceSnapshot(LenientModel):
 
 
 class StackSnapshot(VersionedModel):
-    """Resource snapshots by logical id.
+    """What one scan of a stack stores for the next: a snapshot of each resource, by logical id.
 
-    `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no value is secret. `id` stays
-    the same across updates, so a different one shows that the earlier values were lost. `secrets` has keyed
-    hashes of the values that were seen at secret paths, the most recent first.
+    `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no secret or finding has needed one.
+    `id` stays the same across updates, so a different id shows that the earlier values were lost. `secrets`
+    has keyed hashes of the stack's secrets, the most recent first, so that they stay masked wherever they
+    appear.
     """
 
     schema_version: Literal[2] = 2

@@ -45,12 +45,12 @@ class HashKey:
 
     @property
     def encrypted(self) -> str:
-        """The form to store, in base64. Empty if no scan has needed a key."""
+        """The KMS-encrypted HMAC key in base64, for the snapshot. Empty if no scan has needed a key."""
         return self._new_encrypted_key or self._objects.loaded_or_empty.encrypted_key
 
     @property
     def is_new(self) -> bool:
-        """Whether this scan has generated it."""
+        """Whether this scan generated the HMAC key, because no loaded snapshot had one."""
         return bool(self._new_encrypted_key)
 
     @cached_property

@@ -35,9 +35,11 @@ log = logging.getLogger(__name__)
 
 
 class SecretHashes:
-    """Passes the stored hashes of a stack and its relatives to the redactor, for one comparison.
+    """Gives the redactor the hashes of secrets that earlier scans saw, so that it still masks them.
 
-    Call the methods in this order:
+    The hashes come from the snapshots of the stack and of its parent and nested stacks. For each comparison,
+    call the methods in this order:
+
     1. `load`, before the comparison, because it decides what is stored as plain text.
     2. `update`, after the comparison, if a snapshot will be stored.
     3. `mask_unchecked`, even if an earlier step failed.
@@ -60,7 +62,10 @@ class SecretHashes:
         return self._has_unread_hashes or bool(self._lengths_without_key)
 
     def load(self, snapshot: StackSnapshot | None, get_key: Callable[[], bytes | None]) -> None:
-        """Load the hashes of the stack's own snapshot with its data key, and those of its relatives."""
+        """Give the redactor the secret hashes in `snapshot`, and in those of the parent and nested stacks.
+
+        `get_key` returns the snapshot's HMAC key, and is called only if the snapshot has such hashes.
+        """
         self._has_unread_hashes = False
         self._lengths_without_key = set()
         if snapshot and snapshot.secrets:
@@ -74,7 +79,11 @@ class SecretHashes:
         self._load_relatives()
 
     def _mark_known(self, snapshot: StackSnapshot) -> None:
-        """Tell the redactor which resources' unknown values a scan has hashed since the last stack update."""
+        """Tell the redactor for which resources it already has the hashes of the `NoEcho` values.
+
+        These are the resources whose unknown values a scan has hashed since the last stack update. If such a
+        resource cannot be read now, there is no need to mask other texts as a precaution.
+        """
         state = self._scanner.state
         for name, resource in snapshot.resources.items():
             if (

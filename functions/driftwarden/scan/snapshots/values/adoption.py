@@ -47,7 +47,12 @@ class AdoptionFilter:
     open_paths: Sequence[PropertyPath]
 
     def filter_first_read(self, deploy: DeploySnapshot, replaced: DeploySnapshot | None) -> DeploySnapshot:
-        """Filter the values of a new resource. `replaced` has those of the resource it replaces, if any."""
+        """Return a new resource's undeclared values (`deploy`) without the critical ones, which are reported.
+
+        If the resource replaces another, `replaced` has the old resource's values. A critical value that the
+        old resource had too stays expected. If the old resource had another value, that value is expected
+        instead.
+        """
         old_values = _get_values(replaced)
         for item in self._compare_with(_drop_leaves(deploy.undeclared_values or {})):
             path = _find_stored_path(deploy, item.path)
@@ -64,9 +69,10 @@ class AdoptionFilter:
         return deploy
 
     def filter_new_formats(self, deploy: DeploySnapshot, stored: Properties) -> DeploySnapshot:
-        """Filter the values that were read again because an upgrade changed their format.
+        """Keep a critical change from becoming expected when Driftwarden reads values in a new format.
 
-        `stored` has the undeclared values from before the upgrade.
+        `deploy` has the undeclared values in the new format, and `stored` has those from before the upgrade.
+        Returns `deploy` with the stored value wherever the change is critical.
         """
         for item in self._compare_with(stored):
             path = _find_stored_path(deploy, item.path)
@@ -81,10 +87,12 @@ class AdoptionFilter:
         stored: DeploySnapshot | None,
         replaced: DeploySnapshot | None,
     ) -> DeploySnapshot:
-        """Filter the watched fields that are read for the first time, because `stored` lacks them.
+        """Keep the critical value of a watched field from becoming expected when it is first read.
 
-        A watched field is an editable field of an API response that has no template property. If `stored` is
-        None, the resource is new, and its fields are compared with those of the resource that it `replaced`.
+        A watched field is an editable field of an API response that has no template property. If `stored`
+        lacks such a field and its live value is critical, the returned `deploy` expects it to be empty. If
+        `stored` is None, the resource is new, and `replaced` has the values of the resource that it replaces,
+        if any.
         """
         watched = self.result.watched
         if watched is None:
@@ -119,7 +127,11 @@ class AdoptionFilter:
     def _filter(
         self, deploy: DeploySnapshot, item: Difference, signal: DeploySignal, earlier: Any
     ) -> DeploySnapshot:
-        """Expect the `earlier` value if `find_origin` takes a difference for an edit."""
+        """Return `deploy` with `earlier` expected in place of a live value, if that value counts as an edit.
+
+        `find_origin` decides that from `signal`. A path that is already reported is left alone, because a
+        later step keeps its value out of the snapshot.
+        """
         # A later step keeps the value of a finding out of the snapshot.
         reported = [*self.open_paths, *(other.path for other in self.result.differences)]
         if overlaps(item.path, reported) or self.origins.find(self.result, [item], signal).is_deploy:
@@ -151,12 +163,18 @@ def _replace_expected(item: Difference, stored: Any) -> Difference:
 
 
 def _find_stored_path(deploy: DeploySnapshot, path: PropertyPath) -> PropertyPath:
-    """Return the path of the outermost list around a value, or else its own. A list is stored as a whole."""
+    """Return the path of the outermost list that contains a value, or `path` itself if there is none.
+
+    A snapshot stores a list as a whole, so a value inside it cannot be replaced alone.
+    """
     while len(path) > 1 and not isinstance(get_value(deploy.undeclared_values, path[:-1]), Mapping):
         path = path[:-1]
     return path
 
 
 def _drop_leaves(values: Properties) -> dict[str, Any]:
-    """Return only the nested objects, so that a comparison yields each of their fields."""
+    """Return the nested objects of `values` with all other values removed: `{A: {B: 1}}` becomes `{A: {}}`.
+
+    Comparing the live values with that skeleton gives a difference per field, instead of one per object.
+    """
     return {name: _drop_leaves(value) for name, value in values.items() if isinstance(value, Mapping)}

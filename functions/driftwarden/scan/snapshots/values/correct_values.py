@@ -35,10 +35,11 @@ NONE_CORRECT: Final = ""
 def hash_correct_values(
     result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
-    """Return the `ResourceSnapshot.correct_values` of a resource.
+    """Hash a resource's properties, list elements and children that have no drift, for the snapshot.
 
-    Each entry has the hashes of the correct values, separated by spaces. A property that is unset and has no
-    finding has no entry.
+    During the next stack update, the hashes show that a value which differs from the new template is merely
+    old, and not edited. Each entry has the hashes for one property, separated by spaces. Secrets get no hash.
+    A property that is unset and has no finding has no entry.
     """
     return _hash_properties(result, encoder) | _hash_attachments(result, encoder, stack)
 
@@ -107,12 +108,15 @@ def _iter_sibling_policies(record: ResourceState, stack: SiblingLookup) -> Itera
 
 
 def build_property_key(name: str | int) -> str:
-    """Return the key of the entry for a top-level property."""
+    """Return the key under which `correct_values` has the hashes of a top-level property."""
     return hash_value(name)
 
 
 def build_attachments_key(name: str) -> str:
-    """Return the key of the entry for what other resources attach to a property or child collection."""
+    """Return the key under which `correct_values` has the hashes of what other resources add to `name`.
+
+    For example, policy resources add to a role's `Policies`. `name` can also be a child collection.
+    """
     return hash_value([name])
 
 
@@ -123,7 +127,11 @@ def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
 
 
 def _join_hashes(encoder: ValueEncoder, values: Iterable[tuple[PropertyPath, Any]]) -> str:
-    """Return the values' hashes, separated by spaces. Secrets, which the paths help to find, are skipped."""
+    """Return the hashes of the values in (path, value) pairs, separated by spaces.
+
+    Secrets are skipped, because they could be guessed from these unkeyed hashes. The paths serve only to
+    recognize secrets.
+    """
     return " ".join(
         sorted({hash_unordered(value) for path, value in values if not encoder.is_secret(path, value)})
     )

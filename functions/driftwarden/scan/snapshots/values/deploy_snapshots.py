@@ -52,10 +52,10 @@ def build_stamp(record: ResourceState, origin: StateOrigin) -> DeployStamp:
 
 
 def describe_deploy(encoder: ValueEncoder, origin: StateOrigin, read: Properties) -> DeploySnapshot:
-    """Summarize the resource `encoder.record` as the latest stack update left it.
+    """Return hashes of a resource's template, and its undeclared values, as of the latest stack update.
 
-    `read` has the undeclared live values from this scan. Where cdkd recorded a value after the update, that
-    value is used instead.
+    The resource is `encoder.record`. `read` has the undeclared live values from this scan. Where cdkd
+    recorded a value after the update, that value is used instead.
     """
     record = encoder.record
     stamp = build_stamp(record, origin)
@@ -155,11 +155,11 @@ def replace_undeclared_value(
 
 
 def _iter_parts(prop: PropertyContext, declared: Any) -> Iterator[tuple[PropertyPath, Any]]:
-    """Yield the path and content of each part. The path of a list element ends with its key.
+    """Split a declared property into the parts that a stack update can change alone, as (path, content).
 
-    A part is what an update can change independently: a map entry, a keyed list element, or the plain fields
-    of one object. Those fields form one part because services derive defaults from neighbouring fields, such
-    as a log level from the log format.
+    A part is a map entry, a keyed list element (whose path ends with its key), or the plain fields of one
+    object. Those fields form one part because services derive defaults from neighbouring fields, such as a
+    log level from the log format.
 
     For example, `Environment: {Variables: {A: "1"}}` yields `Environment` with `{Variables: None}`,
     `Environment.Variables` with None, and `Environment.Variables.A` with "1". None stands for content that is

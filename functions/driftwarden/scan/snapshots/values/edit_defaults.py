@@ -34,9 +34,10 @@ from driftwarden.secrets.text.references import MASK
 
 @dataclass(frozen=True)
 class EditDefaultTracker:
-    """Tracks which of a resource's expected values AWS may have filled in because of an edit.
+    """Tracks the defaults that AWS filled in because of an edit, so that undoing the edit is no new finding.
 
-    `result` must already include the changes since the snapshot.
+    For example, Alice switches a health check from TCP to HTTP, and AWS adds a default matcher, which
+    disappears when she switches back. `result` must already include the changes since the snapshot.
     """
 
     result: ResourceScanResult
@@ -70,11 +71,11 @@ class EditDefaultTracker:
         snapshot: ResourceSnapshot,
         side_effects: Sequence[PropertyPath],
     ) -> ResourceSnapshot:
-        """Return `snapshot` with an up-to-date list of the defaults that an edit may have caused.
+        """Return `snapshot` with an updated list of the defaults that AWS may have added after an edit.
 
-        A default stays listed while one of its edits remains. A value is added if the resource has drift, and
-        the value became expected since the last scan, whose values are in `earlier`. The paths in
-        `side_effects` are skipped, because a stack update, and not an edit, changed them.
+        A value is added to the list if it became expected since the last scan (`earlier`) while the resource
+        has differences. It stays listed while one of those differences remains. The paths in `side_effects`
+        are skipped, because a stack update, and not an edit, changed them.
         """
         remaining = self._list_possible_edits(self.result.differences)
         tracked = {}
@@ -101,7 +102,11 @@ class EditDefaultTracker:
         return self._is_live(default.path, _get_before(default))
 
     def _iter_filled_in(self, old: DeploySnapshot, new: DeploySnapshot) -> Iterator[tuple[PropertyPath, Any]]:
-        """Yield each path whose live value became expected without a new declaration, with its old value."""
+        """Yield (path, old value) for each expected value that AWS seems to have filled in between two scans.
+
+        Such a value differs between the snapshots `old` and `new` and is live now, although its property's
+        declaration is unchanged. The old value is None if there was none.
+        """
         if old.identity != new.identity or old.undeclared_values is None:
             return
         watched_names = list_watched_names(self.encoder.record.resource_type)
@@ -118,7 +123,7 @@ class EditDefaultTracker:
             yield path, before
 
     def _list_possible_edits(self, differences: Iterable[Difference]) -> list[PropertyPath]:
-        """List the paths that may still be edited: those that differ, and those that could not be read."""
+        """List the paths at which an edit may still be live: those that differ or were not read."""
         unread = [gap.path for gap in self.result.resource.gaps if gap.fixable]
         return [*map(self.result.mask_path, differences), *unread]
 
@@ -132,7 +137,7 @@ class EditDefaultTracker:
 
     @cached_property
     def _live_values(self) -> Properties:
-        """The undeclared live values, including those that cdkd has captured."""
+        """The live values that the template omits, even of properties that cdkd's state file records."""
         return read_undeclared_values(self.result, replace(self.encoder.record, cdkd_capture=None))
 
 

@@ -36,8 +36,10 @@ def add_snapshot_fields(
 ) -> ResourceScanResult:
     """Use the snapshot to settle whether the undeclared fields of edited list elements were edited too.
 
-    The comparison with the template marks such fields as uncertain. If the snapshot has the earlier list,
-    those marks are removed, and any real change is attached to the difference as its `snapshot_change`.
+    For example, Alice changes a redirect's declared status code. The template cannot tell whether the
+    redirect's undeclared host is an edit or a default, so that field is listed as uncertain. If the snapshot
+    has the list from before the edit, the uncertain fields are dropped, and those that really changed are
+    attached to the difference as its `snapshot_change`.
 
     Args:
         result: The comparison with the template.
@@ -73,7 +75,11 @@ def add_snapshot_fields(
 def _has_earlier(
     whole: Difference, stored: Properties, encoder: ValueEncoder, context: ComparisonContext
 ) -> bool:
-    """Return whether the snapshot has a list of objects from before its edit."""
+    """Return whether the snapshot shows what a declared list of objects was before it was edited.
+
+    `whole` is the difference for the list. The stored list must match the template and differ from the live
+    list. A list that the snapshot omits can count too, because it was then exactly as declared.
+    """
     record = encoder.record
     if not (is_object_list(whole.expected) and is_outside_capture(record, whole.path)):
         return False
@@ -88,7 +94,10 @@ def _has_earlier(
 
 
 def _undo_declared_fields(item: Difference) -> Any:
-    """Return the live value with each edited element as declared. Added and removed ones stay as they are."""
+    """Return a difference's live value with each edited declared field set back to the template's value.
+
+    Undeclared fields, and elements that were added or removed as a whole, stay as they are live.
+    """
     declared = [
         field
         for field in item.fields

@@ -28,7 +28,10 @@ from driftwarden.secrets.text.references import MASK
 
 
 def hash_edited_fields(item: Difference, encoder: ValueEncoder) -> tuple[str, ...]:
-    """Return the sorted hashes of the changed fields of a list of objects, or of one such element."""
+    """Return a sorted hash for each edited field of a list of objects, or of one element of such a list.
+
+    A finding stores them, to recognize the edit after a stack update has changed other fields of the element.
+    """
     is_element = isinstance(item.expected, Mapping) and isinstance(item.live, Mapping)
     if not (is_element or (is_object_list(item.expected) and is_object_list(item.live))):
         return ()
@@ -125,7 +128,11 @@ def _descend(value: Any, path: PropertyPath) -> tuple[Any, PropertyPath]:
 
 
 def _hash_changes(old: Any, new: Any, path: PropertyPath) -> list[str]:
-    """Hash each scalar that was set or changed in `new`, and each scalar that was removed from `old`."""
+    """Return a hash of the field name and value of each scalar that was set, changed or removed.
+
+    The change is from `old` to `new`. List indexes are left out, so an edit keeps its hash if its element
+    moves.
+    """
     before = Counter(_iter_scalars(old, path))
     after = Counter(_iter_scalars(new, path))
     added = after - before

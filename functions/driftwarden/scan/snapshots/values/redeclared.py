@@ -97,7 +97,7 @@ def restore_open_elements(
 
 
 def _get_default(record: ResourceState, path: PropertyPath) -> Any:
-    """Return the value that a template implies by omitting `path`, or ABSENT if it is unknown."""
+    """Return the value that a resource gets if its template omits `path`, or ABSENT if that is unknown."""
     prop = get_property(record.resource_type, path)
     top_level_default = get_property(record.resource_type, path[:1]).get_initial_value(
         resource=record.baseline

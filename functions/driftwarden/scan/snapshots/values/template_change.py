@@ -31,12 +31,13 @@ from driftwarden.secrets.output.declaration_hashes import hash_value
 
 
 class TemplateChange:
-    """The difference between two declarations of a resource.
+    """Tells which of a resource's values a stack update can have changed, from hashes of both templates.
 
     Attributes:
-        changed_properties: Those with another declaration, their aliases, and those that derive from them,
-            as `CodeSha256` does from `Code`.
-        overwritten_properties: Those that the stack update removed, or replaced whole as it does with code.
+        changed_properties: The properties whose declaration changed, their aliases, and the properties that
+            derive from them, as `CodeSha256` does from `Code`.
+        overwritten_properties: The properties that the stack update removed from the template, or replaced
+            as a whole, as it does a function's code.
     """
 
     def __init__(self, resource_type: str, old: DeploySnapshot, new: DeploySnapshot) -> None:
@@ -72,9 +73,11 @@ class TemplateChange:
         }
 
     def restore_unchanged_parts(self, path: PropertyPath, earlier: Any, after_deploy: Any) -> Any:
-        """Return the value to expect: `after_deploy` where the template changed, and `earlier` elsewhere.
+        """Return the undeclared value to expect after a stack update that changed only parts of its property.
 
-        A value that has disappeared is not restored, because a stack update can overwrite the whole property.
+        That is `after_deploy` in the parts whose declaration changed, and `earlier` in the others, so that an
+        edit there is still reported. A value that has disappeared is not restored, because a stack update can
+        overwrite the whole property.
         """
         if after_deploy is ABSENT or not self._is_part_unchanged(path):
             return after_deploy
@@ -132,13 +135,19 @@ class TemplateChange:
         return any((key in self._new_fields) != (key in self._old_fields) for key in keys[:-1])
 
     def _is_part_unchanged(self, path: PropertyPath) -> bool:
-        """Return whether a path is in a changed property, but in none of the parts that changed."""
+        """Return whether a stack update changed a path's property, but not the part that contains the path.
+
+        For example, it changed the environment variable A, and the path is that of the variable B.
+        """
         prefixes = (hash_value(path[: depth + 1]) for depth in range(len(path)))
         return path[0] in self._partly_changed_properties and self._changed_parts.isdisjoint(prefixes)
 
 
 def count_declared_fields(record: ResourceState) -> dict[str, int]:
-    """Return how often a template sets each field, by the hash of a schema path such as `Rules.*.Id`."""
+    """Return how often a template sets each field, by the hash of a schema path such as `Rules.*.Id`.
+
+    Comparing the counts of two templates shows which fields a stack update stopped declaring.
+    """
     fields = _iter_fields(get_root_context(record.resource_type), record.properties)
     return dict(Counter(hash_value(prop.schema_path) for prop, _ in fields if prop.path))
 

@@ -93,7 +93,11 @@ class UndeclaredComparison:
         return merger.merge(root, self._stored, self._current, get_template_values(self._result, record))
 
     def _merge_assumed(self, is_adopted: Callable[[Sequence[Difference]], bool]) -> None:
-        """Expect the values that AWS may have filled in, or else keep their differences in `_rejected`."""
+        """Decide about each new field that AWS may have filled in, but that a person could also have set.
+
+        Its live value becomes expected if `is_adopted` agrees. Otherwise its differences are kept in
+        `_rejected`, to be reported.
+        """
         assumed = self._merge(makes_assumptions=True)
         # The usual comparison passes over a field that is newer than the record's schemas.
         record = replace(self._record, schema_date=date.max)
@@ -112,7 +116,11 @@ class UndeclaredComparison:
                 self._rejected += changes
 
     def _merge_watched(self, watched: WatchedValues) -> None:
-        """Decide about the watched fields by their declarations, since the schema lacks them."""
+        """Update the expected values of the API response fields that have no template property.
+
+        The resource schema lacks these "watched" fields, so each one's `WatchedField` rules decide whether a
+        change is harmless and becomes expected.
+        """
         # What one reader watches can be an ordinary property in Cloud Control's response.
         self._watched_names = (
             list_watched_names(self._record.resource_type) - (self._result.live or {}).keys()
@@ -137,7 +145,11 @@ class UndeclaredComparison:
             yield from (item for item in changes if not overlaps(item.path, rejected_paths))
 
     def _compare(self, paths: Sequence[PropertyPath], record: ResourceState) -> Iterator[Difference]:
-        """Let the usual comparison judge these paths, so that a mere change of format is not reported."""
+        """Yield the differences between the snapshot and the live values at `paths`, with secrets hashed.
+
+        It uses the same rules as the comparison with the template, so a mere change of format is no
+        difference.
+        """
         live = {**self._current, **(self._result.live or {})}
         expected = live
         for path in paths:
@@ -184,10 +196,10 @@ class UndeclaredComparison:
         return captured_by_cdkd | values
 
     def _exclude_reported(self, values: dict[str, Any], item: Difference) -> Any:
-        """Return `values` without the live value of a difference, so that the edit is never expected.
+        """Return the values for the next snapshot, such that a reported edit does not become expected.
 
-        The stored value is kept. If it already is the edited value, as in a first scan, it is masked.
-        Otherwise undoing the edit would be a new finding.
+        The path keeps its stored value. If that already is the edited value, as in a first scan, it is
+        replaced with a mask, which matches anything. Otherwise undoing the edit would be a new finding.
         """
         path: PropertyPath = self._result.mask_path(item.parent or item)
         while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
@@ -209,7 +221,11 @@ def is_filled_in(
     origins: OriginFinder,
     open_paths: Sequence[PropertyPath],
 ) -> bool:
-    """Return whether to assume that AWS filled in a value. Never if it is critical or already reported."""
+    """Return whether to assume that AWS, and not a person, set a new field, so that it is not reported.
+
+    `changes` are the differences of a field that AWS introduced recently or whose value AWS chooses. The
+    answer is yes unless the value is critical or already has an open finding.
+    """
     # A finding about a list, or about one of its elements, can be about another field than the new one.
     is_reported = any(
         item.path in open_paths and not isinstance(item.live, list | Mapping) for item in changes

@@ -39,7 +39,10 @@ from driftwarden.secrets.by_path.aliases import get_ignoring_case
 
 @dataclass(frozen=True)
 class UndeclaredMerger:
-    """Merges the values of one resource.
+    """Copies a resource's harmless live changes into its stored undeclared values, to get those to expect.
+
+    A default that AWS filled in is such a change. An edited value is not copied, so it still differs and is
+    reported.
 
     Attributes:
         live_properties: All live properties of the resource, because some defaults depend on other
@@ -84,7 +87,11 @@ class UndeclaredMerger:
     def _merge_fields(
         self, prop: PropertyContext, stored: Any, live: Properties, declared: Properties
     ) -> dict[str, Any]:
-        """Merge an object field by field. A field that the service filled in keeps its live value."""
+        """Return the object to expect: harmless changes of fields are copied from `live` into `stored`.
+
+        For example, a default that AWS filled in is copied. An edited field keeps its stored value, and so is
+        reported.
+        """
         if not isinstance(stored, Mapping):
             stored = {}
         fields = {}
@@ -130,7 +137,11 @@ class UndeclaredMerger:
         return is_default or live == prop.spec.reset_value
 
     def _merge_list(self, prop: PropertyContext, stored: Any, live: Any, declared: list[Any]) -> Any:
-        """Merge a declared list of objects. ABSENT stands for one that equals the template."""
+        """Return the value to expect for a declared list of objects, with harmless live changes copied in.
+
+        A snapshot omits a list that equals the template, so ABSENT stands for the declared list, both in the
+        arguments and in the result.
+        """
         before = declared if stored is ABSENT else stored
         after = declared if live is ABSENT else live
         merged = self._merge_elements(prop, before, after, declared)
@@ -143,10 +154,12 @@ class UndeclaredMerger:
     ) -> list[Any]:
         """Return the expected elements of a declared list of objects.
 
-        A changed live element is merged with its earlier version, which is the vanished stored element that
-        matches the same declaration. Added and removed elements are taken as they are, because the comparison
-        with the template reports them. But if that comparison allows undeclared elements, only the snapshot
-        can notice their changes, so they stay as stored.
+        A changed live element is paired with its earlier version: the stored element that is no longer live
+        and matches the same declared element. Only its harmless changes become expected.
+
+        Added and removed elements become expected, because the comparison with the template already reports
+        them. The exception is a list in which that comparison allows undeclared elements, such as a load
+        balancer's attributes. Only the snapshot can notice their changes, so they stay as stored.
         """
         # Of two declarations that share the same values with an element, the longer one is more specific.
         templates = ListIndex(sorted(map(mark_unknown_values, declared), key=lambda item: -len(str(item))))
@@ -178,7 +191,10 @@ class UndeclaredMerger:
         return merged
 
     def _find_template(self, prop: PropertyContext, templates: ListIndex, element: Any) -> Any:
-        """Return the most specific declaration that matches, or None. A hash matches any declared value."""
+        """Return the most specific of the declared list elements that matches `element`, or None.
+
+        A secret that the snapshot stores as a hash matches any declared value.
+        """
         known = replace_hashes_with_unknown(element)
         for template in templates.iter_elements(known):
             if self._differ.matches_template(prop.element, template, known):

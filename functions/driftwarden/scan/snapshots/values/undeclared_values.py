@@ -84,9 +84,10 @@ def drop_declared(values: Properties, declared: Properties) -> dict[str, Any]:
 
 
 def _is_determined_by(template: Any, value: Any) -> bool:
-    """Return whether the template's value says all that there is to know about the live one.
+    """Return whether the template fully specifies a live value, so that the snapshot need not store it.
 
-    A KMS alias does not say which key it points to. A list of objects can have undeclared fields.
+    It does not if it has a KMS alias, which does not say which key it points to, or a list of objects that
+    differs from the live list, which can have undeclared fields.
     """
     if template is ABSENT or is_resolved_alias(template, value):
         return False
@@ -105,7 +106,11 @@ def is_externally_managed(prop: PropertyContext) -> bool:
 
 
 def has_unknown_initial_elements(prop: PropertyContext) -> bool:
-    """Return whether AWS adds unpredictable elements to a list, so only a snapshot reveals a manual one."""
+    """Return whether AWS adds elements that we cannot predict to a list property.
+
+    The template then cannot show that an extra element was added manually, so the snapshot must keep the
+    list.
+    """
     return prop.spec.kind is ComparisonKind.AT_LEAST and prop.spec.initial_value is UNKNOWN
 
 

@@ -35,11 +35,11 @@ from driftwarden.secrets.text.references import MASK
 def follow_deploy(
     snapshot: ResourceSnapshot, old: DeployStamp, new: DeploySnapshot, record: ResourceState
 ) -> ResourceSnapshot:
-    """Return the snapshot after a stack update, which may have changed values that we know only by hash.
+    """Return the snapshot with a note on each hashed unknown value that a stack update may have changed it.
 
-    Each such hash, as of a `NoEcho` parameter, is flagged so that the update can explain a new value. The
-    flag lasts until the value is read, which need not happen in this scan. The stored reasons for `explain`
-    are dropped for values that the snapshot no longer has.
+    For example, the update may have passed a new value for a `NoEcho` parameter, so a new hash need not be an
+    edit. The note lasts until the value is read, which need not happen in this scan. Also drops the reasons
+    that `explain` would print for values that the snapshot no longer has.
     """
     marks = {}
     if new.may_be_updated_since(old):
@@ -108,7 +108,11 @@ def forget_values(
 
 
 def record_code(snapshot: ResourceSnapshot, check: CodeCheck) -> ResourceSnapshot:
-    """Store the check of a function's code, and the expected hash for a scan that cannot download it."""
+    """Store the result of comparing a Lambda function's code with the template's code.
+
+    The hash of the template's code also becomes the expected `CodeSha256`, so that a later scan notices an
+    edit even if it cannot download that code.
+    """
     deploy = snapshot.deployment
     if deploy and deploy.undeclared_values and check.expected_hash and CODE_HASH in deploy.undeclared_values:
         undeclared_values = deploy.undeclared_values | {CODE_HASH: check.expected_hash}
@@ -145,9 +149,10 @@ def follow_stack_tags(
 def update_read_formats(
     deploy: DeploySnapshot, changed: Sequence[PropertyPath], read: Properties, record: ResourceState
 ) -> DeploySnapshot:
-    """Store the properties again that this release reads in another format than the snapshot has.
+    """Replace the stored values of the properties that this Driftwarden release reads in a new format.
 
-    A reader gets a new format number when its output changes. Otherwise an upgrade would look like an edit.
+    They get the values of this scan, because the new format would otherwise look like an edit. A property's
+    format number changes whenever its format does.
 
     Args:
         deploy: The stored values, with the format numbers that they were read in.
