@@ -276,6 +276,6 @@ def _build_duplicate_failure(first: FleetMember, second: FleetMember) -> Discove
     return DiscoveryFailure(
         location=f"stack {second.stack} in {second.region} of account {second.account}",
         reason=f"The stack has cdkd state in both {' and '.join(locations)}. Only the first state file is "
-        "compared. Delete the other state file.",
+        "compared. Delete the state file that cdkd no longer uses.",
         account=second.account,
     )

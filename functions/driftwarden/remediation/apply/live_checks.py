@@ -117,8 +117,9 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
         finding.masked_id and finding.path[0] == path[0] for finding in result.findings
     ):
         return Answer.unknown(
-            f"{item.path} could not be verified, because it may be one of the entries that are masked "
-            "during a stack update"
+            f"{item.path} could not be verified. A stack update may be running, so Driftwarden masks keys "
+            "that could be secrets, and a masked key that still has drift may be this key. Scan the stack "
+            "again after the update"
         )
     return YES
 

@@ -127,7 +127,8 @@ class SideEffectFilter:
     def _may_be_derived(self, result: ResourceScanResult, change: Difference) -> bool:
         """Return whether AWS could have made this change on its own, as a result of a stack update.
 
-        We never assume that for a function's code, for a secret, or for a weakened protection.
+        We never assume that for a function's code, a secret, a field that another resource sets, or a
+        high-severity change that weakens a protection. The caller rules out critical changes.
         """
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
             return False

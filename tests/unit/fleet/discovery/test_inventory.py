@@ -149,7 +149,7 @@ def test_duplicate_stack_is_scanned_once_and_reported() -> None:
     assert [member.state_bucket for member in changes.discovered] == ["one", "one"]
     assert [failure.reason for failure in changes.inventory.gaps] == [
         "The stack has cdkd state in both one/cdkd and two/cdkd. Only the first state file is compared. "
-        "Delete the other state file."
+        "Delete the state file that cdkd no longer uses."
     ] * 2
 
 

@@ -123,7 +123,8 @@ RECORD_SET = ResourceType(
         "HealthCheckId": Prop(
             write=_UPSERT,
             warn=by_direction(
-                changed="the expected health check decides whether the record is served",
+                changed="the record gets its expected health check, and may not be served while that check "
+                "fails",
                 removed="the record is served even if its target is unhealthy",
             ),
             never_defaulted=True,

@@ -168,7 +168,11 @@ class UnexplainedValueFinder:
         return {**(self.result.live or {}), **(self._record.cdkd_capture or {})}
 
     def _get_earlier_value(self, path: PropertyPath) -> Any:
-        """Return the value that was expected before the update: the snapshot's, or else the template's."""
+        """Return the value to expect at a path if the stack update did not change it.
+
+        That is the old snapshot's value, or else the current template's, or else a boolean that only the old
+        template declared. Of the values that other resources attach, normally only those that remain count.
+        """
         value = get_value(self.old.undeclared_values, path)
         if value in (ABSENT, MASK):
             value = self.encoder.encode_value(path, get_value(self._record.properties, path))

@@ -48,8 +48,9 @@ class HiddenChanges:
 
     Attributes:
         entries: The hashes to store, by the hash of their path.
-        hashed_paths: The paths that an earlier hash covers. Either it was compared, or the path is already
-            reported and the hash is kept for later.
+        hashed_paths: The paths for which an earlier scan stored a hash of the value. This scan checked the
+            live value against that hash, unless the path already has a difference. In that case the hash is
+            only kept for later scans, so that the edit is not reported twice.
         detects_edit: For each unknown value, whether the next scan will notice an edit.
     """
 

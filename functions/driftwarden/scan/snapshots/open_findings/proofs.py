@@ -132,7 +132,11 @@ class UnreportedFinding:
         return True
 
     def _was_compared_with_same_hash(self) -> bool:
-        """Return whether both scans compared the value with a hash from the same snapshot."""
+        """Return whether this scan and the last scan that showed the finding used the same snapshot's hash.
+
+        If the declared value is unknown, the live value is checked against a hash from an earlier scan. With
+        the same hash, "no difference" proves that the edit was undone. A new snapshot may have the edit.
+        """
         if not (self.before.has_hash and self.now.has_hash):
             return False
         return self._can_compare_expectations() and self.before.snapshot == self.now.snapshot

@@ -73,10 +73,11 @@ class TemplateChange:
         }
 
     def restore_unchanged_parts(self, path: PropertyPath, earlier: Any, after_deploy: Any) -> Any:
-        """Return the undeclared value to expect after a stack update that changed only parts of its property.
+        """Return the value to expect at an undeclared path after a stack update changed part of a property.
 
-        That is `after_deploy` in the parts whose declaration changed, and `earlier` in the others, so that an
-        edit there is still reported. A value that has disappeared is not restored, because a stack update can
+        For example, the update changes the environment variable A, and someone edits the undeclared variable
+        B. B keeps its `earlier` value as the expected value, so the edit is still reported. A part that the
+        update changed gets `after_deploy`. So does a value that has disappeared, because a stack update can
         overwrite the whole property.
         """
         if after_deploy is ABSENT or not self._is_part_unchanged(path):
