@@ -247,7 +247,7 @@ def test_the_same_plan_is_not_opened_twice(scenario: Scenario) -> None:
 @pytest.mark.parametrize(
     ("decision", "message"),
     [
-        ("a selection", "not a decision: resources"),
+        ("a selection", "decision is not valid. Check resources"),
         ("a mistyped id", "No finding has the id"),
         ("a mistyped nested stack", "Ledger~Nothing"),
         ("a second decision", "was already decided: approve"),

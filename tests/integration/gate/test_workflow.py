@@ -149,7 +149,7 @@ def test_invalid_decision_does_not_block_valid_one(gate: GateHarness, field: dic
     gate.drift()
     plan = gate.plan()
     gate.request_approval(plan)
-    with pytest.raises(UsageError, match=f"not a decision: {next(iter(field))}"):
+    with pytest.raises(UsageError, match=f"decision is not valid. Check {next(iter(field))}"):
         gate.decide(plan, **field)
     assert (gate.calls.tokens, gate.list_documents("decisions")) == ([], [])
     gate.decide(plan, by="d-2")

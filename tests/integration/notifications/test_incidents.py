@@ -33,6 +33,14 @@ ANSWERS: dict[str, Callable[[WatchedStack], object]] = {
     "declared": lambda stack: stack.deploy(Ssh=1),
     "destroyed": lambda stack: stack.destroy(),
 }
+CLOSING_REASONS = {
+    **dict.fromkeys(HIDING, "This is not a fix"),
+    "lowered": "still open, but its severity is now",
+    "fixed": "matches the expected value again",
+    "reverted": "a revert restored the expected value",
+    "declared": "now declares the live value",
+    "destroyed": "the stack was deleted",
+}
 
 
 @pytest.fixture(autouse=True)
@@ -77,6 +85,7 @@ def test_answer_closes_the_incident_and_does_not_page(exposed: WatchedStack, ans
     assert scan(exposed) == (1, 0)
     exposed.scan()
     assert len(exposed.pager.requests) == 2
+    assert CLOSING_REASONS[answer] in exposed.pager.requests[-1]["Message"]
 
 
 @pytest.mark.parametrize("answer", HIDING)
@@ -191,6 +200,12 @@ def test_secret_is_in_no_page_or_incident(fleet: Shops, monkeypatch: pytest.Monk
     (page,) = fleet.account.pager.requests
     assert "planted-" in page["Message"]
     assert "battery" not in f"{page}{fleet.account.objects}"
+
+    del fleet.account.get("Shop0", "Queue")["Policy"]
+    fleet.send_event("Shop0", "Queue")
+    _, closure = fleet.account.pager.requests
+    assert "Stack Shop0, QueuePolicy of Queue" in closure["Message"]
+    assert "battery" not in str(closure)
 
 
 def test_new_rule_ends_an_incident_before_the_daily_scan(fleet: Shops) -> None:
