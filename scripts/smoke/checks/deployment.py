@@ -18,7 +18,7 @@ _REJECTION: Final = "UsageError"
 """The `errorType` with which a handler rejects an empty event."""
 _EMULATOR_ERROR: Final = "Runtime.HandlerError"
 """The emulator gives every exception this type, so only the message shows a rejection."""
-_REJECTION_MESSAGE: Final = re.compile(r"The (event|input) is not|Invalid fleet event")
+_REJECTION_MESSAGE: Final = re.compile(r"The event is not|The [\w ]+ is not valid|Invalid fleet event")
 
 
 def check_functions_start(clients: Clients, functions: Sequence[str]) -> Result:
