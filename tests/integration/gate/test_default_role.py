@@ -158,7 +158,7 @@ def test_ended_finding_is_an_error_for_the_requester(cloud: Cloud) -> None:
     cloud.gate.drift("Orders")
     findings = pick(cloud.scan(), "Orders")
     cloud.gate.drift("Orders", seconds=30)
-    with pytest.raises(UsageError, match="is closed"):
+    with pytest.raises(UsageError, match="the finding has closed"):
         cloud.gate.plan(findings=findings)
     assert cloud.gate.harness.alerts() == []
 
@@ -288,7 +288,7 @@ def test_route_is_put_back_only_after_its_gateway_attachment(cloud: Cloud) -> No
     link = ("AWS::EC2::VPCGatewayAttachment", f"IGW|{vpc}", {"InternetGatewayId": gateway, "VpcId": vpc})
     cloud.cfn.deploy("Shop", {"Default": ("AWS::EC2::Route", f"{table}|0.0.0.0/0", route), "Link": link})
     ids = cloud.scan()
-    assert "needs Link, which was deleted" in cloud.gate.plan(findings=pick(ids, "Default"))["why"]
+    assert "depends on Link, which was deleted" in cloud.gate.plan(findings=pick(ids, "Default"))["why"]
     assert cloud.revert(findings=list(ids.values())) == ["AttachInternetGateway", "CreateRoute"]
 
 

@@ -188,7 +188,7 @@ def test_command_skips_a_policy_to_which_a_responder_added_a_denial(
         result = invoke_cli_without_capsys(*command, "--yes", "--reports-bucket", "reports")
         text = result.output
         assert result.status == 2
-    assert "(Role:AssumeRolePolicyDocument.Statement) is skipped, because it was edited" in " ".join(
+    assert "(Role:AssumeRolePolicyDocument.Statement) is skipped, because its value was edited" in " ".join(
         text.split()
     )
     assert (denial in role.get_trust()["Statement"], stack.list_policies()) == (True, ["own"])

@@ -53,7 +53,7 @@ def test_edit_without_a_write_offers_no_revert_and_can_be_accepted(cloud: Cloud,
     edit(cloud)
     (finding,) = cloud.scan().values()
     assert "revert request" not in cloud.alerts
-    assert "by hand" in cloud.alerts
+    assert "manually" in cloud.alerts
 
     why = cloud.gate.plan(findings=[finding])["why"]
     assert find_command(why, "explain") == ["explain", finding]

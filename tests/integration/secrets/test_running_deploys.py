@@ -202,7 +202,7 @@ def test_failed_read_of_the_lock_shows_no_new_text(shop: Shop, error: str) -> No
 
     assert len(shop.findings) == 1
     assert SECRET not in shop.outputs
-    assert "the stack's lock could not be read" in shop.outputs
+    assert "lock could not be read. A stack update may be" in shop.outputs
 
 
 def test_edit_that_a_failed_read_of_the_lock_masked_alerts_once(shop: Shop) -> None:
@@ -331,7 +331,7 @@ def test_warning_about_an_author_has_the_masked_key(shop: Shop) -> None:
 
     shop.count_alerts()
 
-    assert "is ignored only if role release wrote it" in shop.outputs
+    assert "is ignored only if role release made the edit" in shop.outputs
     assert SECRET not in shop.outputs
 
 

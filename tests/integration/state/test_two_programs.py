@@ -64,7 +64,7 @@ def test_scan_during_a_deploy_mentions_the_deploy(
 ) -> None:
     for label, _, deployed, scanned in iter_interleavings(shop, deploy, scan):
         assert deployed.result == "deployed"
-        warned = "may be caused by a deploy: the stack is locked for deploy" in capsys.readouterr().out
+        warned = "may be caused by a stack update: the stack is locked for deploy" in capsys.readouterr().out
         assert warned == (get_exit_code(scanned) == 1), label
 
 

@@ -23,7 +23,8 @@ from driftwarden.reports.document import Notice
 from driftwarden.wording.display import format_levels
 
 _INVENTORY_NOTES: Final = (
-    "A stack's own custom resources or other automation often make such changes, so check before you revert.",
+    "A stack's own custom resources or other automation often make such changes, so check before you undo "
+    "them.",
     "These findings stay open. The digest counts critical findings daily, and lists all findings weekly.",
 )
 _WARNING_LENGTH: Final = 200

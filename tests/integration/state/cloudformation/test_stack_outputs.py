@@ -246,7 +246,7 @@ def test_rule_on_the_bus_of_the_other_stack_has_an_owner(
     account.run("drift", "Base", "--revert", "--remove-undeclared", "--yes")
     assert events.list_rules(EventBusName="blue")["Rules"]
     result = account.run("drift", "Base", "--revert", "--only", "Blue:Rules.orders", "--dry-run")
-    assert ("ownership could not be checked" in " ".join(result.out.split())) is bool(status)
+    assert ("ownership could not be checked" in " ".join(result.out.lower().split())) is bool(status)
     events.put_rule(Name="stray", EventBusName="blue", EventPattern=json.dumps(PATTERN))
     assert "Rules.stray" in account.run("drift", "Base").out
 
