@@ -257,7 +257,7 @@ def test_value_that_an_ignored_release_replaces_is_not_called_ignored(shop: Shop
     shop.release(2, late=late)
     assert shop.scan() + shop.run(30) + shop.scan(60) == ""
     digest = shop.read_digest()
-    assert "role Release replaced it" in digest
+    assert "role Release overwrote the edit" in digest
     assert " ignored: " not in digest
 
 
@@ -533,7 +533,7 @@ class TestIgnoreCommand:
         command = find_command(shop.scan(), "ignore")
         shop.scale(0, "Intruder")
         shop.run()
-        assert "The finding is now high, not medium." in run(*command, "--yes").err
+        assert "The finding is now high, not medium, so" in run(*command, "--yes").err
         assert "ignore.toml" not in shop.account.objects
 
     @pytest.mark.parametrize("late", [0, NEVER], ids=["role", "no role"])

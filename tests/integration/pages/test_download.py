@@ -60,7 +60,7 @@ def test_destroyed_nested_stack_closes_its_findings_once(
     (alert,) = (json.loads(alert["Message"]) for alert in harness.alerts())
     assert (alert["kind"], alert["closed"][0]["state"]) == ("destroyed", "removed")
     assert "may still exist" in alert["closed"][0]["reason"]
-    assert "destroyed" in alert["notes"][0]
+    assert "The stack was deleted" in alert["notes"][0]
     assert "nested" not in harness.invoke(event)
     assert (list_stacks(), list_stacks("destroyed")) == (["Shop"], ["Shop~Child"])
 

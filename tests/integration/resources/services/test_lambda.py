@@ -320,7 +320,9 @@ class TestEventSourceMapping:
 
     def test_disabled_mapping_is_reenabled_with_warning(self) -> None:
         self.update(Enabled=False)
-        assert self.sandbox.list_warnings() == ["the backlog at the event source is processed"]
+        assert self.sandbox.list_warnings() == [
+            "the revert enables the mapping, so the backlog at the event source is processed"
+        ]
         self.sandbox.clear_calls()
         self.sandbox.revert()
         assert self.sandbox.calls == [("UpdateEventSourceMapping", {"UUID": self.id, "Enabled": True})]
