@@ -341,7 +341,7 @@ class TestEveryScan:
         for _ in range(2):
             (alert,) = stacks.scan("Shop", "Search")
             assert (alert["kind"], alert["exitStatus"]) == ("incomplete", 2)
-            assert "deploy" in alert["text"]
+            assert "during a stack update" in alert["text"]
 
     def test_alerts_while_the_stack_stays_deleted(self, stacks: ListedStacks) -> None:
         stacks.alert_on_every_scan()

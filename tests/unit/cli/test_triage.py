@@ -142,7 +142,7 @@ class TestExplain:
         [
             (
                 Author(state=AuthorState.PENDING, doubt="the lookup failed"),
-                "unknown, because the lookup failed",
+                "unknown who made the edit, because the lookup failed",
             ),
             (
                 Author(state=AuthorState.PENDING, identities=(replace(WRITER, is_earlier=True),)),

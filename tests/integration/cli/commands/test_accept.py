@@ -259,7 +259,11 @@ class TestSeveralFindings:
         names = {"ids": ids, "stack": ["Shop"], "pattern": ["Sh*", "*"], "stack and id": ["Shop", ids[0]]}
         state = watched.objects.get(STATE)
         result = respond(watched, "accept", *names[selection], "--expires", LAST_DAY, *CONFIRMED)
-        assert (result.status, result.out.count("who made the edit"), watched.response["exitStatus"]) == (
+        assert (
+            result.status,
+            result.out.count("who made the edit, because"),
+            watched.response["exitStatus"],
+        ) == (
             0,
             2,
             0,
@@ -277,7 +281,11 @@ class TestSeveralFindings:
         monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
         result = respond(watched, "accept", *ids, "--reason", "hotfix", "--expires", LAST_DAY)
         preview, _, _ = result.out.partition(f"Accept these 2 values until the end of {LAST_DAY} (UTC)?")
-        assert (result.status, preview.count("who made the edit"), list_entries(watched)) == (1, 2, [])
+        assert (result.status, preview.count("who made the edit, because"), list_entries(watched)) == (
+            1,
+            2,
+            [],
+        )
 
     def test_refused_id_stops_all_but_a_stack_accepts_the_rest(
         self, watched: WatchedStack, ids: list[str]
