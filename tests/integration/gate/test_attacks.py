@@ -251,7 +251,7 @@ class TestShortPlanIds:
         assert is_unmodified(gate)
 
     def test_shorter_prefix_is_refused(self, gate: GateHarness, plan: dict[str, Any]) -> None:
-        with pytest.raises(UsageError, match="decision is not valid. Check planId"):
+        with pytest.raises(UsageError, match="Check planId: not a plan id"):
             gate.decide(plan, planId=plan["planId"][:11])
 
 

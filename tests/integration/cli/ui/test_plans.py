@@ -124,7 +124,7 @@ def test_ended_request_writes_nothing(shop: MemoryDeployment, plan: Page, button
     assert "Give a reason" in plan.press(button).text
     page = plan.press(button, reason="intended")
     assert page.headline == state
-    assert "who approved" not in page.text
+    assert "Checking the approver" not in page.text
     shop.finish_run(state.lower())
     page = page.reload()
     assert page.read("main .pill") == page.follow("Approvals").read("main .pill") == state
