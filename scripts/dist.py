@@ -20,8 +20,8 @@ import click
 ROOT: Final = Path(__file__).resolve().parents[1]
 DIST: Final = ROOT / "dist"
 UV: Final = Path(sys.executable).with_name("uv")
-MAX_WHEEL_BYTES: Final = 4_500_000
-"""Catches files that are packaged by mistake. The code takes about 2 MB, and the data from AWS 1.7 MB."""
+MAX_WHEEL_BYTES: Final = 5_000_000
+"""Catches files that are packaged by mistake. The code takes about 2.7 MB, and the data from AWS 1.9 MB."""
 _REVEAL_TYPE_PROGRAM: Final = """
 from driftwarden import read_back
 reveal_type(read_back)
