@@ -36,7 +36,8 @@ def test_denial_in_a_deployment_says_how_to_change_it() -> None:
 
 def test_denial_in_a_command_only_mentions_the_setting() -> None:
     advice = advise_on_denied_read(["a:GetItem", "a:GetObject"], "")
-    assert 'add `extra_read_actions = ["a:GetItem", "a:GetObject"]` to its configuration' in advice
+    setting = '`extra_read_actions = ["a:GetItem", "a:GetObject"]`'
+    assert advice.endswith(f"add {setting} to its configuration, and keep any existing entries")
 
 
 def test_user_of_cloudformation_gets_no_advice_about_cdkd(

@@ -145,7 +145,9 @@ def test_id_of_a_masked_key_stays_with_its_entry(harness: ScannerHarness, queue:
 
 def test_ids_of_masked_keys_that_look_alike_select_nothing(queue: ShopStack) -> None:
     ids = set(set_tags(queue, dict.fromkeys(TOKENS, "copy")).values())
-    assert ["cannot be used" in revert(text).output for text in ids] == [True, True]
+    assert [
+        "cannot be used, because the finding's path has a masked key" in revert(text).output for text in ids
+    ] == [True, True]
     set_tags(queue, {TOKENS[1]: "copy"})
     assert ["No finding has the id" in revert(text).output for text in ids] == [True, True]
 

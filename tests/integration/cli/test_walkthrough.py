@@ -193,7 +193,9 @@ def test_without_an_author_a_revert_covers_all_open_ports_and_accept_one(account
             GroupId=group, IpProtocol="tcp", FromPort=port, ToPort=port, CidrIp="0.0.0.0/0"
         )
     result = walk(DRIFT, "a", "vendor", "n", "r", "y")
-    assert "critical or masked are left out." in " ".join(result.out.split())
+    assert "If you choose accept, further values that are critical or masked are left out." in " ".join(
+        result.out.split()
+    )
     assert "Accept this value?" in result.out
     assert account.find_drift() == []
 

@@ -77,7 +77,10 @@ def test_plain_revert_of_a_cdkd_stack_writes_the_capture(stack: WatchedStack, va
     stack.scan()
     stack.live["Queue"] = value
     output = drift(stack, "--revert", "--dry-run").output
-    assert (f"{value} -> 90" in output, "accepted with another value" in output) == (True, False)
+    assert (f"{value} -> 90" in output, "another value of this property was accepted" in output) == (
+        True,
+        False,
+    )
 
 
 def test_plain_drift_follows_cdkd_until_its_state_is_updated(stack: WatchedStack) -> None:

@@ -285,7 +285,7 @@ class TestForgedRuns:
     @pytest.mark.parametrize("field", ["planId", "number", "decision", "request", "plan"])
     def test_a_request_with_the_fields_of_a_run_is_refused(self, gate: GateHarness, field: str) -> None:
         gate.drift()
-        with pytest.raises(UsageError, match=f"is not valid. Check {field}"):
+        with pytest.raises(UsageError, match=f"revert request is not valid. Check {field}"):
             gate.plan(**{field: "x"})
         assert gate.list_documents("plans") == []
 

@@ -120,6 +120,6 @@ def test_incomplete_cancellation_gets_a_working_example(gate: GateHarness, plan:
 
 
 def test_wrong_value_gets_no_example_because_the_command_prints_it_too(gate: GateHarness) -> None:
-    with pytest.raises(UsageError, match=r"is not valid\. Check region") as raised:
+    with pytest.raises(UsageError, match=r"revert request is not valid\. Check region") as raised:
         gate.plan(region="moon")
     assert list_examples(raised.value) == []

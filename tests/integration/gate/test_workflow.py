@@ -93,7 +93,7 @@ def test_stack_without_reverts_enabled_is_rejected(gate: GateHarness, change: di
     ],
 )
 def test_invalid_request_reports_field(gate: GateHarness, change: dict[str, Any]) -> None:
-    with pytest.raises(UsageError, match=rf"is not valid. Check {next(iter(change))}"):
+    with pytest.raises(UsageError, match=rf"revert request is not valid. Check {next(iter(change))}"):
         gate.plan(**change)
 
 

@@ -390,7 +390,10 @@ class TestMissingAuthor:
         alerts = stacks.scan("Blog", "Wiki")
         assert len(alerts) == 2
         for alert in alerts:
-            assert "who made the edit, because the edit was made before the first scan." in alert["text"]
+            assert (
+                "It is unknown who made the edit, because the edit was made before the first scan."
+                in alert["text"]
+            )
             assert "CloudTrail" not in alert["text"]
 
 

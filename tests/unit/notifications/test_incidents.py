@@ -233,6 +233,7 @@ CLOSURES: Final = {
         "Stack A: the stack was deleted.",
     ),
     "scan still fails": (make_history(FAILED), "cannot confirm a fix"),
+    "lasting outage": (make_history(make_problem(key=ID)), "cannot confirm a fix"),
     "outage": (make_history(make_problem(key=ID, ended_at=NOW)), "has cleared. Scans have resumed or"),
 }
 

@@ -76,7 +76,8 @@ def test_property_coupled_to_a_refused_one_is_refused() -> None:
     )
     assert [item.kind for item in planned] == [RefusalKind.REFUSED]
     assert (
-        "Value cannot be reverted, because PutParameter sends it together with Tier" in planned[0].reason
+        "Value cannot be reverted, because PutParameter sends it together with Tier, whose revert is "
+        "refused" in planned[0].reason
     ), planned
 
 
