@@ -117,7 +117,7 @@ def _run_reader(context: ReadContext) -> ReadResult:
     record = context.record
     if not record.physical_id:
         return ReadFailure(
-            reason=(f"the state records no physical id for {record.logical_id}. To fix that, {RESTORE_STATE}")
+            reason=f"the state records no physical id for {record.logical_id}. To fix that, {RESTORE_STATE}"
         )
     try:
         if context.spec.service == CLOUD_CONTROL_SERVICE:

@@ -51,11 +51,11 @@ def _describe_creator(resource: UnmanagedResource) -> Author:
     if resource.creator is None:
         return Author(
             state=AuthorState.UNCONFIRMED,
-            doubt=("Driftwarden did not see the resource's creation in CloudTrail"),
+            doubt="Driftwarden did not see the resource's creation in CloudTrail",
         )
     creator = replace(resource.creator, certainty="exact")
     if creator.is_tool:
         return Author(state=AuthorState.CONFIRMED, role=creator.role, identities=(creator,))
     return Author(
-        state=AuthorState.UNCONFIRMED, identities=(creator,), doubt=("the caller is not an automated role")
+        state=AuthorState.UNCONFIRMED, identities=(creator,), doubt="the caller is not an automated role"
     )

@@ -216,7 +216,7 @@ def sort_events(events_by_object: Mapping[LogObject, Sequence[FindingEvent]]) ->
 
 
 def describe_events(events: Iterable[FindingEvent]) -> list[EventEntry]:
-    """Group the events that are shown as one line (`EventEntry`), in the order of each group's first."""
+    """Group the events that are shown as one line (`EventEntry`), ordered by each group's first event."""
     return [EventEntry(group) for group in group_edits(events, _build_edit_key)]
 
 

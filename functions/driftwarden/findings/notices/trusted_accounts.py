@@ -20,7 +20,7 @@ from driftwarden.wording.display import format_location
 def build_trust_notices(history: FindingHistory, document: ScanReport) -> dict[str, Notice]:
     """Return a critical notice, by account, for each trusted account that a new edit gives access to.
 
-    Only edits count that would be critical if the rule file's `trusted_accounts` did not list the account.
+    An edit counts only if it would be critical without that entry in the rule file's `trusted_accounts`.
     `history` is from before the scan. `RuleFileFacts.add_trust_notices` later keeps only the first notice
     that an account ever gets.
     """

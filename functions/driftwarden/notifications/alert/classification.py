@@ -2,7 +2,7 @@
 
 One alert can report several things, but each of these fields has a single value, so the most important one
 wins. For example, an alert reports a new medium finding, and that a critical finding was fixed. Its kind is
-`drift` and its change is `new`. Its severity is medium, because drift that is gone does not count.
+`drift` and its change is `new`. Its severity is medium, because an all-clear does not count.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def get_subject_tag(outline: Outline) -> str:
 
 
 def get_severity(outline: Outline) -> SeverityLevel | None:
-    """Return the highest severity in the alert, without drift that is gone and problems that have cleared.
+    """Return the highest severity in the alert, not counting all-clears for earlier alerts.
 
     Returns:
         None if the alert reports nothing else.

@@ -159,8 +159,8 @@ def _format_place(block: Block) -> str:
 def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause: bool) -> list[str]:
     """Return a line such as `... and 195 more stacks.` to follow the examples of one kind of change.
 
-    The list is empty if no such line is needed. The line also names the stacks, unless the change is drift or
-    an acceptance, because `format_more_edits` names those edits.
+    The list is empty if no such line is needed. The line names the stacks of a deletion or a critical change,
+    except for drift and acceptances, which `format_more_edits` names.
     """
     entries = [block.first for block in examples]
     shown = {(entry.account, entry.region, entry.stack) for entry in entries if entry.stack}

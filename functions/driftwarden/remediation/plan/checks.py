@@ -1,8 +1,8 @@
 """Check whether a write to one resource must be refused, or needs a deliberate request.
 
-A concern is a reason to think that a revert may do harm, such as "the revert loses data". For example, to
-shorten a queue's retention again deletes messages. The approval gate leaves a write with a concern out of a
-request for a whole stack, and reverts it only if its finding's id is requested.
+A concern is a reason to think that a revert may do harm, such as "the revert loses data". For example,
+restoring a queue's shorter retention period deletes messages. The approval gate leaves a write with a concern
+out of a request for a whole stack, and reverts it only if its finding's id is requested.
 """
 
 from __future__ import annotations

@@ -402,9 +402,10 @@ def _check_writes(
 def _check_write(partner: Partner, trial: PlanIndex) -> Partner:
     """Return `partner`, with an `exclusion` if its finding should not be added to the revert request.
 
-    It is excluded if the trial plan does not revert the finding, or does not revert the requested finding.
-    It is also excluded if its item has a safeguard or concern. That does not apply to restoring a rule that
-    was only widened (`is_widened`), or to a coupled value whose only concern is that its effect is unknown.
+    It is excluded if the trial plan does not revert the finding, or does not revert the requested finding. It
+    is also excluded if its item has a safeguard or concern. There are two exceptions: a widened rule
+    (`is_widened`) whose only safeguard is `RESTORES_GRANT`, and a coupled value whose only concern is that
+    its effect is unknown.
     """
     if partner.exclusion:
         return partner

@@ -45,7 +45,7 @@ def list_warnings(record: ResourceState, desired: DesiredProperties, live: Prope
 
 
 def list_replacement_warnings(write: ItemWrite) -> list[UpdateWarning]:
-    """Return a warning for each written property whose change may require replacing the resource.
+    """Return a warning for each change that may need a replacement, unless its type says how to write it.
 
     The source is `conditionalCreateOnlyProperties` in the CloudFormation registry schema. A revert only
     updates in place, so AWS may reject such a write.

@@ -121,7 +121,7 @@ def is_written(difference: Difference, written: Collection[PropertyPath]) -> boo
 def find_plan_mismatch(
     scanned: ResourceScanResult, desired: Properties, approved: Collection[PropertyPath]
 ) -> str:
-    """Return a refusal unless writing `desired` would change exactly the `approved` paths, or else "".
+    """Return "" if writing `desired` would change exactly the `approved` paths, or else a refusal.
 
     The update must neither change another path nor miss an approved one. `approved` has redacted paths.
     """

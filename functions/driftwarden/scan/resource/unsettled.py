@@ -46,7 +46,7 @@ def exclude_unsettled(result: ResourceScanResult, *, strict: bool) -> ResourceSc
     if not paths:
         return result
     gaps = [gap for gap in result.resource.gaps if gap.path not in paths]
-    gaps += (Gap(path=path, reason=(f"{UNSETTLED_REASON}. {_ADVICE}"), fixable=True) for path in paths)
+    gaps += (Gap(path=path, reason=f"{UNSETTLED_REASON}. {_ADVICE}", fixable=True) for path in paths)
     kept = tuple(item for item in result.differences if item not in uncertain)
     return replace(result, differences=kept, resource=replace(result.resource, gaps=tuple(gaps)))
 

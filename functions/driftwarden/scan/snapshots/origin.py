@@ -211,7 +211,7 @@ class OriginFinder:
         *,
         is_reported: bool,
     ) -> Origin:
-        """Return whether `find` would attribute a value to a stack update, without recording the decision.
+        """Return the `Origin` that `find` would return, without recording the decision.
 
         Use it to skip a costly check of `signal`, such as a CloudTrail search, if the value would count as an
         edit anyway.

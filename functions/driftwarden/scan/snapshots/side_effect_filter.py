@@ -154,7 +154,7 @@ def _suppress_until(
     result: ResourceScanResult, side_effects: Sequence[Difference], recheck_at: str
 ) -> ResourceScanResult:
     suppression = Suppression(
-        kind=SuppressionKind.SIDE_EFFECT, reason=("side effect of the stack update"), recheck_at=recheck_at
+        kind=SuppressionKind.SIDE_EFFECT, reason="side effect of the stack update", recheck_at=recheck_at
     )
     differences = list(result.differences)
     for index, item in enumerate(differences):

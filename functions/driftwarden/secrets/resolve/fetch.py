@@ -258,7 +258,7 @@ def _get_secret(client: Any, location: SecretLocation) -> Resolution:
 
     response = client.get_secret_value(**request)
     if "SecretString" not in response:
-        return UnresolvedReference(reason=("refers to a binary secret. Store the secret as a SecretString"))
+        return UnresolvedReference(reason="refers to a binary secret. Store the secret as a SecretString")
     return ResolvedReference(text=response["SecretString"])
 
 
@@ -270,7 +270,7 @@ def _get_parameter(client: Any, location: SecretLocation) -> Resolution:
 
 def _parse_parameter(parameter: dict[str, Any]) -> Resolution:
     if "Value" not in parameter:
-        return UnresolvedReference(reason=("returned no value. Scan again"))
+        return UnresolvedReference(reason="returned no value. Scan again")
     return ResolvedReference(
         text=parameter["Value"],
         secret=parameter.get("Type") == "SecureString",

@@ -110,7 +110,7 @@ class LiveResolver:
     def resolve_token(self, token: str, state: StackState, resolved_at: datetime | None = None) -> Resolution:
         """Resolve any token. A value that changed after the deploy time `resolved_at` is unresolved."""
         if not REFERENCE_PATTERN.fullmatch(token):
-            return UnresolvedReference(reason=("the name in the dynamic reference is not valid"))
+            return UnresolvedReference(reason="the name in the dynamic reference is not valid")
         reference = parse_reference(token)
         self._start_fetches([reference], state)
         return self._await_resolution(reference, state, resolved_at)

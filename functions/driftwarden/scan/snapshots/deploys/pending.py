@@ -96,7 +96,7 @@ class PendingDeploy:
 
         suppression = Suppression(
             kind=SuppressionKind.PENDING,
-            reason=("value that AWS is still changing after a stack update in express mode"),
+            reason="value that AWS is still changing after a stack update in express mode",
             recheck_at=shift_timestamp(now, EVENT_HISTORY_LAG),
         )
         differences = []

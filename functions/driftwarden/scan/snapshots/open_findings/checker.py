@@ -208,8 +208,9 @@ class OpenFindingChecker:
     def list_still_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
         """List the paths of a resource's findings whose edit may still be live.
 
-        A finding is left out if its value was restored, removed, or overwritten by a stack update, or if it
-        is about an unmanaged child. The live values at the listed paths must not be hashed as expected.
+        A finding is left out if its value was restored, removed, or overwritten by a stack update, if it is
+        about an unmanaged child or a deleted resource, or if it was seen only during a stack update. The live
+        values at the listed paths must not be hashed as expected.
         """
         paths = []
         index = EntryIndex(result.record.resource_type)

@@ -28,7 +28,7 @@ from driftwarden.secrets.text.references import MASK
 
 
 def hash_edited_fields(item: Difference, encoder: ValueEncoder) -> tuple[str, ...]:
-    """Return a sorted hash for each edited field of a list of objects, or of one element of such a list.
+    """Return the sorted hashes of the edited fields of a list of objects, or of one element of such a list.
 
     A finding stores them, to recognize the edit after a stack update has changed other fields of the element.
     """

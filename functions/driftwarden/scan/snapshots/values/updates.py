@@ -35,10 +35,10 @@ from driftwarden.secrets.text.references import MASK
 def follow_deploy(
     snapshot: ResourceSnapshot, old: DeployStamp, new: DeploySnapshot, record: ResourceState
 ) -> ResourceSnapshot:
-    """Return the snapshot with a note on each hashed unknown value that a stack update may have changed it.
+    """Flag the stored hashes of unknown values if a stack update may have changed the resource.
 
     For example, the update may have passed a new value for a `NoEcho` parameter, so a new hash need not be an
-    edit. The note lasts until the value is read, which need not happen in this scan. Also drops the reasons
+    edit. The flag lasts until the value is read, which need not happen in this scan. Also drops the reasons
     that `explain` would print for values that the snapshot no longer has.
     """
     marks = {}
