@@ -139,11 +139,7 @@ def _read_report(deployment: Deployment, key: str | None) -> bytes:
     """Return the stored report, or no bytes if the scan stored none."""
     if not key:
         return b""
-    stored = deployment.reports.get(key)
-    if stored is None:
-        return b""
-    content, _etag = stored
-    return content
+    return deployment.reports.get_body(key) or b""
 
 
 def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
