@@ -123,7 +123,9 @@ def _list_alternatives(
 
 
 def _format_request(gate: str, ids: Sequence[str], reason: str) -> str:
-    return _add_options(format_revert_request(gate, *ids, reason=reason), "profile")
+    """`revert request` addresses only the deployment, so `--profile` is the only option to repeat."""
+    command = format_revert_request(gate, *ids, reason=reason)
+    return shlex.join((*shlex.split(command), *list_scan_arguments(["profile"])))
 
 
 def _format_keep(commands: StackCommands, finding: Finding, template: str) -> str:
@@ -131,8 +133,3 @@ def _format_keep(commands: StackCommands, finding: Finding, template: str) -> st
     if template:
         arguments = ("--template", os.path.expanduser(template), "--write")  # noqa: PTH111 - Path raises for an unknown user
     return commands.format_keep(finding, *arguments)
-
-
-def _add_options(command: str, *names: str) -> str:
-    """Repeat those of the named options that the user gave, and that only some commands have."""
-    return shlex.join((*shlex.split(command), *list_scan_arguments(names)))
