@@ -51,7 +51,8 @@ def scan(options: ScanOptions) -> int:
 
     The scanners are the Lambda functions that run Driftwarden's scheduled scans. Name the stacks to scan, in
     any account and region, or a fleet (a set of stacks that Driftwarden discovers). Without names, every
-    stack that they cover is scanned. To compare stacks with your own credentials instead, use `drift`.
+    stack that the scanners cover is scanned. To compare stacks with your own credentials instead, use
+    `drift`.
 
     `status` shows the results immediately. Alerts follow within a few minutes.
     """
