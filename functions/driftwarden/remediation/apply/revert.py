@@ -33,7 +33,9 @@ from driftwarden.remediation.apply.order import (
     find_dependencies,
     run_in_dependency_order,
 )
+from driftwarden.remediation.apply.resource import ResourceReverter
 from driftwarden.remediation.apply.worker import RevertWorker
+from driftwarden.remediation.apply.writer import ResourceWriter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult, build_jobs
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
@@ -132,7 +134,8 @@ class Reverter:
             worker = self._create_worker(plan, jobs, state, lock, stop, before_write)
             recorder = _UnconfirmedRecorder(control, plan.ref)
             updated = [job.logical_id for job in jobs if job.step]
-            records = add_revert_dependencies(worker.scanner.context, updated, worker.put_backs.dependencies)
+            put_backs = worker.reverter.put_backs.dependencies
+            records = add_revert_dependencies(worker.reverter.scanner.context, updated, put_backs)
             results = run_in_dependency_order(
                 {job.logical_id: job for job in jobs},
                 find_dependencies([job.logical_id for job in jobs], records),
@@ -152,8 +155,8 @@ class Reverter:
         cdkd flags the properties that a failed stack update may have changed. The flag is cleared where a new
         read confirms the revert. If the state cannot be written, that is only logged.
         """
-        scanner = worker.scanner
-        state = worker.scanner.state
+        scanner = worker.reverter.scanner
+        state = scanner.state
         settled = {}
         for job in jobs:
             record = state.records[job.logical_id]
@@ -187,23 +190,32 @@ class Reverter:
         resolver.register_stack_secrets(state)
         scanner = create_resource_scanner(state, self.clients, resolver, RateLimiter(), self.settings)
         items = ((job.logical_id, item) for job in jobs for item in job.items)
-        return RevertWorker(
-            put_backs=self.put_backs or PutBackTracker(scanner.context, items, plan.refused),
+        put_backs = self.put_backs or PutBackTracker(scanner.context, items, plan.refused)
+
+        writer = ResourceWriter(
             scanner=scanner,
-            settings=self.settings,
-            clients=self.clients,
-            get_write_clients=self.get_write_clients,
-            get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
-            check_access=self.check_access,
-            advise=self.advise,
-            lock=lock,
-            check_stack=lambda: self.store.check_writable(state.ref, state.origin.etag),
-            confirm_no_deploy=partial(self.store.confirm_no_deploy, state, lock),
+            get_write_clients=self.get_write_clients or (lambda *_: self.clients),
             timeouts=self.timeouts,
             pause=_make_interruptible_sleep(stop),
+            check_stack=lambda: self.store.check_writable(state.ref, state.origin.etag),
+            advise=self.advise,
             before_write=before_write,
-            refresh_other_stacks=lambda: self.store.get_other_stacks(state.ref, refresh=True),
+            put_backs=put_backs,
+        )
+        reverter = ResourceReverter(
+            scanner=scanner,
+            settings=self.settings,
+            writer=writer,
+            get_removal_clients=self.get_removal_clients or (lambda *_: self.clients),
+            put_backs=put_backs,
+            check_access=self.check_access,
             state_changed=state.origin.etag != plan.state.etag,
+        )
+        return RevertWorker(
+            reverter=reverter,
+            lock=lock,
+            confirm_no_deploy=partial(self.store.confirm_no_deploy, state, lock),
+            refresh_other_stacks=lambda: self.store.get_other_stacks(state.ref, refresh=True),
         )
 
 

@@ -15,21 +15,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Final
 
-from driftwarden.aws.clients import Clients
-from driftwarden.aws.denials import WriteAdvisor
 from driftwarden.core.errors import DriftwardenError, LockHeld, StateConflict, log_internal_error
-from driftwarden.core.model import OtherStacks, Properties, ResourceState
+from driftwarden.core.model import OtherStacks
 from driftwarden.core.property_paths import overlaps
-from driftwarden.remediation.apply.child_removal import RemovalClientFactory
 from driftwarden.remediation.apply.resource import ResourceReverter
-from driftwarden.remediation.apply.writer import ResourceWriter
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.remediation.safeguards.put_backs import PutBackTracker
-from driftwarden.remediation.write.dry_run import AccessCheck
-from driftwarden.remediation.write.sender import RevertTimeouts
-from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.output.findings import redact_again
 from driftwarden.state.lock import StackLock
 
@@ -42,25 +33,11 @@ _CONCURRENT_UPDATE: Final = "a stack update may have overlapped this revert, so 
 class RevertWorker:
     """Reverts the resources of one stack. Thread-safe."""
 
-    scanner: ResourceScanner
-    settings: ScanSettings
-    clients: Clients
-    get_write_clients: Callable[[ResourceState, Properties], Clients] | None
-    get_removal_clients: RemovalClientFactory
+    reverter: ResourceReverter
     lock: StackLock | None
-    check_stack: Callable[[], None]
-    """Raises StateError if a stack update has started despite the lock, which CloudFormation ignores."""
     confirm_no_deploy: Callable[[], None]
     """Raises unless it is certain that the stack was not updated since its state was loaded."""
-    timeouts: RevertTimeouts
-    pause: Callable[[float], None]
-    before_write: Callable[[str], None]
-    state_changed: bool
-    """Whether the stack's state was written since the plan was made."""
     refresh_other_stacks: Callable[[], OtherStacks]
-    put_backs: PutBackTracker
-    advise: WriteAdvisor
-    check_access: AccessCheck | None = None
 
     def run(self, job: RevertJob) -> RevertResult:
         """Revert one resource. An error becomes a FAILED result, so other resources continue."""
@@ -69,7 +46,8 @@ class RevertWorker:
         if conflict:
             result = result.add_note(RevertStatus.FAILED, conflict)
         # Later jobs must not remove the replacement of a value that this job failed to restore.
-        self.put_backs.record(result.logical_id, result.status, [item.path for item in result.remaining])
+        remaining = [item.path for item in result.remaining]
+        self.reverter.put_backs.record(result.logical_id, result.status, remaining)
 
         if conflict:
             return _omit_live_values(job, result, conflict)
@@ -78,8 +56,8 @@ class RevertWorker:
     def _try_revert(self, job: RevertJob) -> RevertResult:
         try:
             if self.lock:
-                self.lock.check(self.scanner.state.ref)
-            return self._redact(self._create_reverter().revert(job))
+                self.lock.check(self.reverter.scanner.state.ref)
+            return self._redact(self._refresh_reverter().revert(job))
         except DriftwardenError as error:
             return self._redact(job.build_result(RevertStatus.FAILED, str(error)))
         except Exception as error:
@@ -106,38 +84,19 @@ class RevertWorker:
             )
         return ""
 
-    def _create_reverter(self) -> ResourceReverter:
+    def _refresh_reverter(self) -> ResourceReverter:
         # The lock does not stop other stacks from deploying, so check again which values they declare.
-        context = replace(self.scanner.context, other_stacks=self.refresh_other_stacks())
-        scanner = replace(self.scanner, context=context)
-        writer = ResourceWriter(
-            scanner=scanner,
-            clients=self.clients,
-            get_write_clients=self.get_write_clients,
-            timeouts=self.timeouts,
-            pause=self.pause,
-            check_stack=self.check_stack,
-            advise=self.advise,
-            before_write=self.before_write,
-            put_backs=self.put_backs,
-        )
-
-        return ResourceReverter(
-            scanner=scanner,
-            settings=self.settings,
-            writer=writer,
-            get_removal_clients=self.get_removal_clients,
-            put_backs=self.put_backs,
-            check_access=self.check_access,
-            state_changed=self.state_changed,
-        )
+        reverter = self.reverter
+        context = replace(reverter.scanner.context, other_stacks=self.refresh_other_stacks())
+        scanner = replace(reverter.scanner, context=context)
+        return replace(reverter, scanner=scanner, writer=replace(reverter.writer, scanner=scanner))
 
     def _redact(self, result: RevertResult) -> RevertResult:
         """Redact a result's reason and remaining findings once more, with all secrets that are known by now.
 
         A thread that reverts another resource may have resolved a secret since they were first redacted.
         """
-        redactor = self.scanner.resolver.redactor
+        redactor = self.reverter.scanner.resolver.redactor
         remaining = [redact_again(finding, redactor) for finding in result.remaining]
         return replace(result, reason=redactor.redact_text(result.reason), remaining=tuple(remaining))
 

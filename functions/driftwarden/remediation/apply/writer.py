@@ -43,15 +43,15 @@ from driftwarden.secrets.resolve.baseline import unwrap_secrets
 class ResourceWriter:
     """Updates the properties of a resource and verifies them.
 
-    Requests are sent with the clients that `get_write_clients` returns for the resource, or else `clients`.
+    Requests are sent with the clients that `get_write_clients` returns for the resource.
     """
 
     scanner: ResourceScanner
-    clients: Clients
-    get_write_clients: Callable[[ResourceState, Properties], Clients] | None
+    get_write_clients: Callable[[ResourceState, Properties], Clients]
     timeouts: RevertTimeouts
     pause: Callable[[float], None]
     check_stack: Callable[[], None]
+    """Raises StateError if a stack update has started despite the lock, which CloudFormation ignores."""
     advise: WriteAdvisor
     before_write: Callable[[str], None]
     put_backs: PutBackTracker
@@ -75,9 +75,7 @@ class ResourceWriter:
             return job.build_result(RevertStatus.FAILED, "the resource could not be read")
         desired = complete.desired
         target = replace(scanned.record, properties={**scanned.record.properties, **desired.values})
-        clients = self.clients
-        if self.get_write_clients:
-            clients = self.get_write_clients(target, scanned.live)
+        clients = self.get_write_clients(target, scanned.live)
         update = UpdateContext(
             scanned.read_context,
             sender=LiveSender(clients, self.timeouts, self.pause, self.check_stack, self.advise),
