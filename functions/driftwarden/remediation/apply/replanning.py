@@ -120,9 +120,7 @@ class Replanner:
 
         planned, refusals = self._plan_all_changes()
         if planned and find_plan_change(approved, planned.step):
-            raise PlanNotApplicable(
-                RevertStatus.CHANGED, self._explain_mismatch("the resource changed since planning")
-            )
+            raise PlanNotApplicable(RevertStatus.CHANGED, self._explain_mismatch())
         # The whole step is as approved. If only a part of it is selected, plan that part alone.
         if planned and any(change.path_segments not in self.job.paths for change in approved.changes):
             planned, refusals = self._plan_selected_changes()
@@ -153,12 +151,12 @@ class Replanner:
             step = planned.step
         resolved = plan_removal(self.scanned, self.scanner, self.settings.only, step, self.check_access)
         if resolved and find_plan_change(approved, resolved.removal):
-            reason = self._explain_mismatch("the resource changed since planning")
-            raise PlanNotApplicable(RevertStatus.CHANGED, reason)
+            raise PlanNotApplicable(RevertStatus.CHANGED, self._explain_mismatch())
         return resolved
 
-    def _explain_mismatch(self, default: str) -> str:
-        return f"{explain_replanning(self.job.items, self.scanned) or default}. Create a new plan"
+    def _explain_mismatch(self) -> str:
+        cause = explain_replanning(self.job.items, self.scanned) or "the resource changed since planning"
+        return f"{cause}. Create a new plan"
 
     def _build_update(
         self, desired: DesiredProperties, approved_paths: frozenset[PropertyPath]
