@@ -37,7 +37,7 @@ from driftwarden.gate.rules import (
     matches_plan,
     require_reviewed_run,
 )
-from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_run_name
+from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_execution_arn, build_run_name
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
 from runtime.gate_events import Actor, GateEvent, Reason, parse_input, require_format
@@ -204,10 +204,9 @@ def _find_latest_run(
     approval_requests: list[ApprovalRequest], environment: GateEnvironment
 ) -> tuple[list[ApprovalRequest], ExecutionInfo]:
     """Return the approval requests and the execution of the newest run that `revert` started."""
-    arn_prefix = environment.run_arn.replace(":stateMachine:", ":execution:")
     for newest in approval_requests:
         name = build_run_name(newest.stack, newest.plan_id, newest.number)
-        if newest.execution != f"{arn_prefix}:{name}":
+        if newest.execution != build_execution_arn(environment.run_arn, name):
             continue
         try:
             run = environment.verifier.require_execution(newest.execution, environment.run_arn)

@@ -37,7 +37,7 @@ from driftwarden.gate.documents import Decision, DecisionType, PlanDocument, Run
 from driftwarden.gate.execution_verifier import ExecutionVerifier, poll_until_visible
 from driftwarden.gate.keys import build_run_id
 from driftwarden.gate.messages.review import get_scope
-from driftwarden.gate.run_names import PlanReference, build_run_name
+from driftwarden.gate.run_names import PlanReference, build_execution_arn, build_run_name
 from driftwarden.secrets.by_form.patterns import mask_text_credentials
 from driftwarden.storage.s3 import ReportBucket
 from driftwarden.wording.description import FindingView
@@ -413,12 +413,12 @@ class ApprovalClient:
 
     def _build_run_arn(self, plan: PlanDocument, number: int) -> str:
         name = build_run_name(plan.plan.stack, plan.plan_id, number)
-        return _build_execution_arn(self.gate_resources.run, name)
+        return build_execution_arn(self.gate_resources.run, name)
 
     def _start_and_wait(self, state_machine_arn: str, execution_input: dict[str, Any]) -> dict[str, Any]:
         # An explicit name makes StartExecution idempotent across retries.
         name = str(uuid.uuid4())
-        arn = _build_execution_arn(state_machine_arn, name)
+        arn = build_execution_arn(state_machine_arn, name)
         # Step Functions keeps the input as it is sent.
         execution_input = {**execution_input, "reason": mask_text_credentials(execution_input["reason"])}
         try:
@@ -516,10 +516,6 @@ def _load_ending(store: AuditStore, summary: RequestSummary, run_name: str) -> s
         if summary.status != "succeeded":
             return summary.status
     return "unreadable"
-
-
-def _build_execution_arn(state_machine_arn: str, name: str) -> str:
-    return f"{state_machine_arn.replace(':stateMachine:', ':execution:')}:{name}"
 
 
 def _build_missing_error(arn: str) -> GateError:

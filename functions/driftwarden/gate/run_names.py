@@ -35,6 +35,11 @@ def build_run_name(stack: str, plan_id: str, number: int) -> str:
     return _UNSAFE_CHARACTER.sub("_", stack)[: _MAX_NAME_LENGTH - len(suffix)] + suffix
 
 
+def build_execution_arn(state_machine_arn: str, name: str) -> str:
+    """Return the ARN of the execution `name` of a state machine."""
+    return f"{state_machine_arn.replace(':stateMachine:', ':execution:')}:{name}"
+
+
 @dataclass(frozen=True, slots=True)
 class PlanReference:
     """A plan id, its first characters, or the name of one of the plan's runs.
