@@ -30,8 +30,9 @@ from driftwarden.core.arns import get_arn_account
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError, PublishError, summarize_error
 from driftwarden.core.formatting.timestamps import Window, format_timestamp
+from driftwarden.core.grouping import interleave
 from driftwarden.core.versioned import InvalidObjectError
-from driftwarden.fleet.discovery.inventory import MemberAccounts, StackInventory, interleave
+from driftwarden.fleet.discovery.inventory import MemberAccounts, StackInventory
 from driftwarden.fleet.discovery.listing import WHOLE_SOURCE, StackListing, list_source_stacks, omit_invalid
 from driftwarden.fleet.discovery.marks import read_marks
 from driftwarden.fleet.discovery.member_accounts import refresh_accounts

@@ -19,7 +19,7 @@ from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp, get_current_time, is_before
-from driftwarden.core.grouping import group_by
+from driftwarden.core.grouping import group_by, interleave
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.authors.waiting import has_postponed_lookup
@@ -30,7 +30,7 @@ from driftwarden.findings.schedule import is_scan_due
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
 from driftwarden.fleet.discovery.comparison import InventoryChanges
-from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory, interleave
+from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.fleet.discovery.marks import list_marked_services
 from driftwarden.notifications.updates import has_due_updates
 from driftwarden.storage.s3 import ReportBucket
