@@ -12,13 +12,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
-from itertools import chain, takewhile
+from itertools import chain
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from driftwarden.compare.declared.template import is_declared
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState
-from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.property_paths import is_within, overlaps, truncate_at_list
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.properties.canonical.scalars import stringify_scalar
 from driftwarden.properties.rules.blocks import is_disabled, is_empty, is_false_or_empty
@@ -75,8 +75,7 @@ def find_gaps(
 
 def _is_reported(path: PropertyPath, differing: Collection[PropertyPath]) -> bool:
     # A list is reported as a whole, so look for a difference at the path before any index.
-    outside_lists = tuple(takewhile(lambda step: isinstance(step, str), path))
-    return overlaps(outside_lists, differing)
+    return overlaps(truncate_at_list(path), differing)
 
 
 def is_editable(resource_type: str, path: PropertyPath) -> bool:

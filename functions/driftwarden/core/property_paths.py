@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import takewhile
 from typing import Any
 
 from driftwarden.core.model import ABSENT, PropertyPath
@@ -16,6 +17,11 @@ def is_within(path: PropertyPath, parents: Iterable[PropertyPath]) -> bool:
 def overlaps(path: PropertyPath, others: Iterable[PropertyPath]) -> bool:
     """Return whether `path` equals, contains or is nested in one of `others`."""
     return any(path[: len(other)] == other[: len(path)] for other in others)
+
+
+def truncate_at_list(path: PropertyPath) -> PropertyPath:
+    """Return the part of `path` before its first list index."""
+    return tuple(takewhile(lambda step: isinstance(step, str), path))
 
 
 def get_value(root: Any, path: PropertyPath) -> Any:

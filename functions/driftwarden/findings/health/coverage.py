@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import takewhile
 from typing import Any, Final
 
 from driftwarden.compare.coverage import is_editable
@@ -23,7 +22,7 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import Outcome, PropertyPath, ResourceState
-from driftwarden.core.property_paths import is_within, overlaps
+from driftwarden.core.property_paths import is_within, overlaps, truncate_at_list
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
@@ -129,8 +128,7 @@ def _is_hashed(path: PropertyPath, resource: ResourceResult, findings: Sequence[
     if is_within(path, [finding.path for finding in findings if not finding.suppression]):
         return True
     # A gap names a list element by index and a hash by key, so only the path up to the list is compared.
-    before_index = tuple(takewhile(lambda step: isinstance(step, str), path))
-    return overlaps(before_index, resource.hashed_paths)
+    return overlaps(truncate_at_list(path), resource.hashed_paths)
 
 
 def find_uncompared_paths(resource: ResourceResult, record: ResourceState) -> dict[PropertyPath, str]:

@@ -13,7 +13,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import takewhile
 from typing import Any, Final
 
 from driftwarden.compare.coverage import is_editable
@@ -27,6 +26,7 @@ from driftwarden.core.property_paths import (
     iter_strings,
     overlaps,
     replace_value,
+    truncate_at_list,
 )
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.properties.rules.context import ComparisonContext
@@ -61,7 +61,8 @@ def confirm_outputs(
     if outputs is None:
         return record
 
-    candidates = {_truncate_at_list(path) for path in outputs.paths}
+    # AWS can reorder a list, so it is confirmed as a whole.
+    candidates = {truncate_at_list(path) for path in outputs.paths}
     assumed = _insert_outputs(record, outputs, candidates)
     differences = find_differences(assumed, resolve(assumed).values, live, context)
 
@@ -73,11 +74,6 @@ def confirm_outputs(
     if outputs.locators and differences and not _has_unique_id(record, outputs):
         raise ValueUnavailable(UNCERTAIN_LOCATION)
     return _insert_outputs(record, outputs, {path for path in candidates if not overlaps(path, rejected)})
-
-
-def _truncate_at_list(path: PropertyPath) -> PropertyPath:
-    """AWS can reorder a list, so it is confirmed as a whole."""
-    return tuple(takewhile(lambda step: isinstance(step, str), path))
 
 
 def _insert_outputs(
@@ -99,7 +95,7 @@ def _was_read(record: ResourceState, outputs: CurrentOutputs, path: PropertyPath
     if path[0] in outputs.locators and not is_editable(record.resource_type, path):
         return True  # The read found the resource by this value, which cannot have changed since.
     declared = get_nested_value(outputs.resolved, path)
-    return _list_scalars(declared) <= _list_scalars(get_nested_value(live, _truncate_at_list(path)))
+    return _list_scalars(declared) <= _list_scalars(get_nested_value(live, truncate_at_list(path)))
 
 
 def _list_scalars(value: Any) -> set[str]:

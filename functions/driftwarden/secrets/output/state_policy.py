@@ -9,11 +9,10 @@ safer than storing a secret.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from itertools import takewhile
 from typing import Any
 
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.property_paths import overlaps, truncate_at_list
 from driftwarden.secrets.by_form.credentials import mask_credentials
 from driftwarden.secrets.by_path.aliases import casefold_path, get_aliases, get_substitution_targets
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX, find_new_placeholder
@@ -110,4 +109,4 @@ def _iter_placeholder_paths(value: Any, path: PropertyPath) -> Iterator[Property
 
 def _normalize_path(path: PropertyPath) -> PropertyPath:
     """Case-fold a path and cut it at the first list index, because lists may be reordered."""
-    return casefold_path(tuple(takewhile(lambda part: isinstance(part, str), path)))
+    return casefold_path(truncate_at_list(path))

@@ -14,14 +14,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from itertools import takewhile
 
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause, Properties, PropertyPath, ResourceState
 from driftwarden.core.policy_copies import is_in_document
-from driftwarden.core.property_paths import overlaps
+from driftwarden.core.property_paths import overlaps, truncate_at_list
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, isolate_copy
@@ -187,7 +186,7 @@ def excuse_unavailable(
 
     def is_watched(path: PropertyPath) -> bool:
         # A gap has list indexes where a hash has the keys of elements, so compare up to the first index.
-        start = tuple(takewhile(lambda step: isinstance(step, str), path))
+        start = truncate_at_list(path)
         flags = [flag for other, flag in changes.detects_edit.items() if overlaps(start, [other])]
         return bool(flags) and all(flags)
 
