@@ -31,7 +31,7 @@ from driftwarden.read.access import ReadAccess
 from driftwarden.read.children import ChildReadContext
 from driftwarden.read.cloud_control import read_with_cloud_control
 from driftwarden.read.context import ReadContext
-from driftwarden.read.engine import read_declared_type, refresh_main_response
+from driftwarden.read.engine import build_read_failure, read_declared_type, refresh_main_response
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL_SERVICE
 from driftwarden.resources.registry import find_parent_type, get_declaration, select_reader
@@ -158,13 +158,7 @@ def _add_defined_children(result: ReadResult, context: ReadContext) -> ReadResul
     try:
         children = ChildReadContext(parent_type, context, result.properties).read_defined_children()
     except ReadError as error:
-        return ReadFailure(
-            reason=str(error),
-            operation=error.operation,
-            code=error.code,
-            action=error.action,
-            fault=error.fault,
-        )
+        return build_read_failure(error)
     return LiveResource({**result.properties, **children}, result.policy_copies)
 
 

@@ -64,13 +64,14 @@ def read_declared_type(context: ReadContext) -> ReadResult:
     except EmptyResponseError as empty:
         return ReadFailure(reason=str(empty), operation=empty.operation, code=empty.code, empty_response=True)
     except ReadError as error:
-        return ReadFailure(
-            reason=str(error),
-            operation=error.operation,
-            code=error.code,
-            action=error.action,
-            fault=error.fault,
-        )
+        return build_read_failure(error)
+
+
+def build_read_failure(error: ReadError) -> ReadFailure:
+    """Return the result of a read that raised this error."""
+    return ReadFailure(
+        reason=str(error), operation=error.operation, code=error.code, action=error.action, fault=error.fault
+    )
 
 
 def refresh_main_response(context: ReadContext) -> None:
