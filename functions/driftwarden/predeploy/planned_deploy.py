@@ -159,7 +159,7 @@ def _select_template(new: NewStack, deployed: DeployedStack) -> Template:
 def _may_change_attribute(change: ResourceChange, record: ResourceState, name: str) -> bool:
     """Return whether an update may change an attribute. One that is also a property changes with it."""
     if name in record.properties:
-        return overlaps((name,), (*change.paths, *change.undetermined))
+        return _may_change(change, name)
     return change.can_change_attribute(record.resource_type, name)
 
 

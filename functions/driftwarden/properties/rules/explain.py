@@ -18,9 +18,9 @@ from itertools import product
 from typing import Any, Final, ParamSpec, TypeAlias
 
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import UNKNOWN, PropertyPath, SecretText
+from driftwarden.core.model import PropertyPath, SecretText
 from driftwarden.core.pairing import ListIndex, pair_equal
-from driftwarden.core.property_paths import iter_nodes
+from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -187,7 +187,7 @@ def _combine_decisions(
 
 def _mark_unchecked_if_unknown(decision: PathDecision, values: object) -> PathDecision:
     """UNKNOWN matches anything, so a match of values that contain it proves nothing."""
-    if any(node is UNKNOWN for node in iter_nodes(values)):
+    if contains_unknown(values):
         return replace(decision, verdict=Verdict.NOT_CHECKED, rule=_UNKNOWN_RULE)
     return decision
 

@@ -20,6 +20,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.pairing import list_unpaired
 from driftwarden.core.property_paths import get_value, iter_leaves, iter_strings
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.snapshots.values.undeclared_values import is_object_list
 from driftwarden.secrets.by_path.aliases import get_ignoring_case
@@ -64,8 +65,8 @@ def undo_edited_fields(
         return value
     if isinstance(value, Mapping) and (isinstance(declared, Mapping) or isinstance(earlier, Mapping)):
         fields = {}
-        for name in {**value, **_as_object(earlier)}:
-            template = get_ignoring_case(_as_object(declared), name)
+        for name in {**value, **mapping_or_empty(earlier)}:
+            template = get_ignoring_case(mapping_or_empty(declared), name)
             before = get_value(earlier, (name,))
             fields[name] = undo_edited_fields(
                 hashes, value.get(name, ABSENT), before, template, (*path, name)
@@ -109,12 +110,6 @@ def _align(others: Any, elements: list[Any]) -> list[Any]:
     for old, new in pairs.items():
         aligned[new] = others[old]
     return aligned
-
-
-def _as_object(value: Any) -> Mapping[str, Any]:
-    if isinstance(value, Mapping):
-        return value
-    return {}
 
 
 def _descend(value: Any, path: PropertyPath) -> tuple[Any, PropertyPath]:
