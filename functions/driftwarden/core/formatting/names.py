@@ -35,11 +35,15 @@ def format_s3_uri(bucket: str, key: str = "") -> str:
     return uri
 
 
-def join_names(names: Sequence[str], limit: int) -> str:
-    """Join the first `limit` names and count the rest: `a, b and 3 more`."""
-    text = ", ".join(names[:limit])
-    if len(names) > limit:
-        text += f" and {len(names) - limit:,} more"
+def join_names(names: Sequence[str], limit: int | None = None, *, total: int = 0) -> str:
+    """Join the first `limit` names and count the rest: `a, b and 3 more`.
+
+    If `names` is only the start of a longer list, pass the length of that list as `total`.
+    """
+    shown = names[:limit]
+    text = ", ".join(shown)
+    if more := max(total, len(names)) - len(shown):
+        text += f" and {more:,} more"
     return text
 
 

@@ -108,10 +108,9 @@ def _describe_repeats(outline: Outline) -> str:
         names = [_name_property(outline, update) for update in updates[:_MAX_NAMES]]
         if not all(names):
             continue
-        if rest := updates[_MAX_NAMES:]:
-            names[-1] += f" and {len(rest):,} more"
+        properties = join_names(names, total=len(updates))
         sentences.append(
-            f"Further {level}-severity changes by {join_names(roles, _MAX_NAMES)} to {', '.join(names)} "
+            f"Further {level}-severity changes by {join_names(roles, _MAX_NAMES)} to {properties} "
             "go to the daily digest."
         )
     if not sentences:

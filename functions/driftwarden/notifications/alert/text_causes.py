@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from driftwarden.core.formatting.names import format_count
+from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.severity import SeverityLevel
@@ -112,7 +112,7 @@ def _format_heading(cause: AlertCause) -> str:
     if cause.kind in ("drift", "accepted") and cause.variant_count > 1 and cause.stack_count > 1:
         text += f", with {cause.variant_count:,} different values"
     if cause.other_accounts:
-        accounts = _join_first(cause.other_accounts, cause.other_account_count)
+        accounts = join_names(cause.other_accounts, total=cause.other_account_count)
         text += f". Other AWS accounts in the live values: {accounts}"
     return f"{text}."
 
@@ -169,16 +169,9 @@ def _format_rest(cause: AlertCause, examples: Sequence[Block], *, is_only_cause:
     unshown = Counter(cause.stacks) - Counter(name for _, _, name in shown)
     names = [shorten_middle(name, _NAME_LENGTH) for name in unshown.elements()]
     if names and cause.kind not in ("drift", "accepted"):
-        return [f"  ... and {more}: {_join_first(names, count)}."]
+        return [f"  ... and {more}: {join_names(names, total=count)}."]
     if count and is_only_cause:
         return [f"  ... and {more}."]
     if not shown and cause.update_count > len(examples):
         return [f"  ... and {cause.update_count - len(examples):,} more."]
     return []
-
-
-def _join_first(names: Sequence[str], total: int) -> str:
-    text = ", ".join(names)
-    if total > len(names):
-        text += f" and {total - len(names):,} more"
-    return text

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from driftwarden.core.edits import EditKey, group_edits
 from driftwarden.core.finding_status import CERTAINTIES
-from driftwarden.core.formatting.names import format_count, truncate_list
+from driftwarden.core.formatting.names import format_count, join_names, truncate_list
 from driftwarden.core.formatting.timestamps import format_period, format_time
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.notifications.alert.model import AlertDigestLine, AlertDocument, DigestAction, DigestSection
@@ -104,7 +104,7 @@ def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
     found TIME`.
     """
     first = lines[0]
-    stacks = _join_first(first.stacks, first.stack_count)
+    stacks = join_names(list(dict.fromkeys(first.stacks)), _MAX_NAMES, total=first.stack_count)
     period = _format_found(lines)
     if "stackDeleted" in first.counts:
         return [f"{format_count(first.stack_count, 'short-lived stack')} deleted: {stacks}, {period}"]
@@ -184,14 +184,6 @@ def _format_events(lines: Sequence[AlertDigestLine], period: str) -> str:
     text = ", ".join(filter(None, (_format_counts(first), author, period)))
     if earlier := [line.opened_at for line in lines if line.opened_at]:
         text += f"; an earlier value was found {format_time(min(earlier))}"
-    return text
-
-
-def _join_first(names: list[str], total: int) -> str:
-    shown = list(dict.fromkeys(names))[:_MAX_NAMES]
-    text = ", ".join(shown)
-    if more := total - len(shown):
-        text += f" and {more:,} more"
     return text
 
 
