@@ -30,7 +30,6 @@ from driftwarden.notifications.causes import Hold, Update
 from driftwarden.notifications.context import SenderContext, StoredReport
 from driftwarden.notifications.delivery import deliver, deliver_shared
 from driftwarden.notifications.outcome import DeliveryOutcome
-from driftwarden.notifications.sinks.sns import has_owner_topic
 from driftwarden.notifications.situation import LoadedFacts, Situation
 from driftwarden.notifications.updates import list_updates
 from driftwarden.reports.document import ScanReport
@@ -66,10 +65,8 @@ class FleetSender:
         self.routes = tuple(context.topics)
         situation = Situation.for_fleet(inventory.fleet, now, is_run=True)
         self.situation = replace(situation, routes=self.routes, settings=inventory.alert_settings)
-        has_topic = partial(
-            has_owner_topic, context.clients, environment.alerts_topic_arn, context.owner_prefix
-        )
-        self.stacks = StackUpdateLoader(inventory, self._context, cache(has_topic), now, self.errors.append)
+        has_topic = cache(context.has_owner_topic)
+        self.stacks = StackUpdateLoader(inventory, self._context, has_topic, now, self.errors.append)
 
     def send_rule_changes(self, run_started: datetime | None = None) -> None:
         """Deliver the notices of all rule files. A run also ends their earlier incidents."""

@@ -137,7 +137,7 @@ class TestGrouping:
         looked_up = list[str]()
         monkeypatch.setattr("coordinate_fleet.sender._OWNERS_PER_ACCOUNT", 2)
         monkeypatch.setattr(
-            "coordinate_fleet.sender.has_owner_topic", lambda *args: looked_up.append(args[-1])
+            "driftwarden.notifications.sinks.sns.has_owner_topic", lambda *args: looked_up.append(args[-1])
         )
         fleet.table["owners"] = {name: name.lower() for name in STACKS}
         fleet.subscribe(*STACKS)
