@@ -122,7 +122,7 @@ def test_change(fields: dict[str, Any], expected: list[str]) -> None:
         (
             {"update": "transient", "seen_at": EPOCH},
             "HIGH  summary",
-            "That ended before this alert was sent: undone.",
+            "The drift ended before this alert was sent: undone.",
         ),
         ({"other_accounts": ["2"]}, "HIGH  summary", "Risky. Other AWS accounts in the live value: 2."),
         (
