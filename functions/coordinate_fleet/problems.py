@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
-from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
@@ -72,7 +71,9 @@ def track_unscanned(
 
 def _describe_unscanned(missed: Sequence[StackRow], run: str, now: datetime) -> Problem:
     example = missed[0]
-    stacks = f"{format_count(len(missed), 'stack')}, including {example.stack_id.description}"
+    stacks = f"stack {example.stack_id.description}"
+    if len(missed) > 1:
+        stacks = f"{len(missed):,} stacks, including {example.stack_id.description}"
     return Problem(
         key=_UNSCANNED,
         kind="fleet",

@@ -9,10 +9,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from coordinate_fleet import schedule, summary
+from coordinate_fleet import problems, schedule, summary
 from driftwarden.core.formatting.timestamps import format_timestamp, get_current_time
 from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.notices.rules import RuleFileFacts
+from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import FleetMember, StackInventory
 from driftwarden.storage.keys import build_stack_path
 from tests.support.notifications.builders import CRITICAL, EARLIER, NOTICE, A, make_finding, make_history
@@ -128,3 +129,10 @@ def test_missed_scan(
         assert checked is row
     else:
         assert outcome in str(checked)
+
+
+@pytest.mark.parametrize(("count", "start"), [(1, "stack"), (2, "2 stacks, including")])
+def test_alert_gives_an_example_only_for_several_missed_stacks(count: int, start: str) -> None:
+    row = Mock(stack_id=A, updated_at="", destroyed_at="", problem="No result.")
+    (problem,) = problems.track_unscanned(AlertState(), [row] * count, (), "run", EARLIER).problems
+    assert problem.message.startswith(f"The fleet did not scan {start} {A.description}. No result.")
