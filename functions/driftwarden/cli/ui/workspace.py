@@ -176,7 +176,8 @@ class Workspace:
             if last is None or last.status is not status or last.since != period.since:
                 earlier = last.history if last else status.history
                 unlogged = [row.stack_id for row in self._rows if not row.is_logged]
-                log = LogReader(self.open_reports(), unlogged, earlier=earlier.recent).load_edits(period)
+                reader = LogReader(self.open_reports(), unlogged, earlier=earlier.recent)
+                log = reader.load_edits(period, {row.stack_id: row.drifted_since for row in self._rows})
                 log.omitted = list(map(self.redactor.sanitize_text, log.omitted))
                 last = _SearchedLog(status, period.since, LoadedHistory(log, _update_rows(earlier, log)))
                 self._searched = last

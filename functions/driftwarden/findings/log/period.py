@@ -7,7 +7,7 @@ pending until it copies them to the log. This module reads all three places.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -52,8 +52,10 @@ class Period(NamedTuple):
         return timestamp[: len(self.until)] <= self.until
 
     def overlaps(self, timeline: EditTimeline) -> bool:
-        """Return whether an edit has an event in the period, or events before and after the period."""
-        is_late_enough = self.since <= format_timestamp(timeline.events[-1].occurred_at)
+        """Return whether an edit was live at some time in the period, or has an event in the period."""
+        # A timeline without a value has only events of the gate, which do not show that the edit is live.
+        is_live = bool(timeline.values) and not timeline.state.is_over
+        is_late_enough = is_live or self.since <= format_timestamp(timeline.events[-1].occurred_at)
         return is_late_enough and self.ends_after(format_timestamp(timeline.found_at))
 
     def describe(self, bucket: ReportBucket) -> str:
@@ -103,16 +105,22 @@ class LogReader:
         self._read(log, self._list(period.first_day, period.last_day))
         return log
 
-    def load_edits(self, period: Period) -> RecentEvents:
-        """Return all events of the edits that have an event on or after the period's first day.
+    def load_edits(self, period: Period, drifted_since: Mapping[StackId, str]) -> RecentEvents:
+        """Return all events of the edits that are live, or have an event since the period's first day.
 
         This includes events outside the period, because an earlier event says who made an edit, and a later
         event says how its finding closed.
+
+        Args:
+            period: The days to search.
+            drifted_since: Each stack's `StackRow.drifted_since`. A live edit may have had no event for
+                months, so the stack's log is read from that time.
         """
         log = self.load_events(Period(period.since, ""))
         events = [event for own in log.events.values() for event in own]
         found_on = {event.finding_id: event.first_seen for event in events if event.first_seen}
-        starts: dict[StackId, str] = {}
+        live_days = {stack: time[:_DAY_LENGTH] for stack, time in drifted_since.items() if time}
+        starts = {stack: day for stack, day in live_days.items() if day < log.first_day}
         for event in events:
             # The gate does not log when an edit was found, so that can be any earlier day.
             found_at = event.first_seen or found_on.get(event.finding_id, EPOCH)

@@ -211,22 +211,41 @@ def test_period_has_each_edit_that_was_live_in_it(empty: MemoryDeployment) -> No
 
     page = search("by:ann", since="2027-01-10", until="2027-01-20")
     assert "Searched from 2027-01-10 to 2027-01-20." in page.text
-    found = ("2026-12-31", "2027-01-15", "2026-12-31")
-    assert "3 edits found, and 1 older edit below" in page.text
-    assert list_stacks(page) == ["Across", "Within", "Into"]
-    assert [text.split()[0] for text in page.list_texts(".row .place .detail")] == ["Live"]
+    found = ("2026-12-31", "2027-01-15", "2026-12-31", "2026-12-31")
+    assert "4 edits found · Show all" in page.text
+    assert list_stacks(page) == ["Across", "Within", "Into", "Live"]
     assert page.list_texts(".when time:first-of-type") == [f"found {day}" for day in found]
     file = page.follow("Download CSV").html
-    assert [line["stack"] for line in parse_csv(file)] == ["Across", "Within", "Into"]
-    assert all("by ann" in line["author"] and line["state"] == "ended" for line in parse_csv(file))
+    assert [line["stack"] for line in parse_csv(file)] == ["Across", "Within", "Into", "Live"]
+    assert [line["state"] for line in parse_csv(file)] == ["ended", "ended", "ended", "open"]
+    assert all("by ann" in line["author"] for line in parse_csv(file))
     arguments = ("--search", "by:ann", "--since", "2027-01-10", "--until", "2027-01-20", "--format", "csv")
     result = invoke_cli_without_capsys("history", *arguments)
     assert parse_csv(result.out) == parse_csv(file)
-    assert "is not listed if nothing has happened to it since the period began" in result.err
+    assert "is not listed if all of its events have expired" in result.err
 
     assert "the retained log starts only on 2026-12-31" in search(until="2026-06-30").text
     assert "is later than the last day" in search(since="2027-02-01", until="2027-01-01").text
     assert "Give each day in the form" in search(since="March").text
+
+
+@pytest.mark.parametrize("state", ["open", "accepted"])
+def test_csv_has_a_live_edit_whose_events_are_all_before_the_period(
+    shop: MemoryDeployment, finding: str, state: str
+) -> None:
+    for delay in (9, 0):  # This edit ends before the period.
+        edit(shop, "Shop", "sam", DelaySeconds=delay)
+    if state == "accepted":
+        Browser().open_edit(finding).press("Preview acceptance", reason="needed").press("Accept")
+        shop.scan()
+    clock.advance(timedelta(days=40))
+    shop.scan()
+
+    file = search(since="2027-02-01").follow("Download CSV").html
+    (line,) = parse_csv(file)
+    assert (line["findingIds"], line["state"], line["foundAt"][:10]) == (finding, state, "2026-12-31")
+    result = invoke_cli_without_capsys("history", "--since", "2027-02-01", "--format", "csv")
+    assert parse_csv(result.out) == [line]
 
 
 def test_csv_has_the_matches_of_all_pages_and_who_decided(
@@ -296,6 +315,7 @@ def test_live_edit_that_is_older_than_the_log_is_listed(shop: MemoryDeployment, 
     delete_objects(shop, "events/")
     page = Browser().open("/").follow("role ops")
     assert (page.edit_ids, page.list_texts("h2")) == ([finding], ["Older edits"])
+    assert "0 edits found, and 1 older edit below" in page.text
     assert page.press("Filter", category="reverted").edit_ids == []
     assert page.press("Filter", text="by:ann").edit_ids == []
 
@@ -343,6 +363,7 @@ def test_lost_access_or_a_harmless_change_is_no_exposure(rule: str, level: Sever
 def test_period_reads_no_older_events_of_other_stacks(shop: MemoryDeployment, finding: str) -> None:
     shop.watch("Blog")
     shop.drift("Blog", VisibilityTimeout=90)
+    edit(shop, "Blog", "sam", VisibilityTimeout=30)
     clock.advance(timedelta(days=45))
     edit(shop, "Shop", "sam", VisibilityTimeout=30)
     shop.account.reads.clear()

@@ -90,7 +90,11 @@ def _load_log(bucket: ReportBucket, options: HistoryOptions, period: Period) -> 
     cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
     unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
     reader = LogReader(bucket, unlogged, lambda stack: stack in selection.stacks)
-    loaded = reader.load_edits(period) if options.selects_edits else reader.load_events(period)
+    if options.selects_edits:
+        cached = results.collect_rows(selection.stacks, cached, datetime.now(UTC))
+        loaded = reader.load_edits(period, {row.stack_id: row.drifted_since for row in cached})
+    else:
+        loaded = reader.load_events(period)
     if loaded.errors:
         raise PublishError(loaded.errors[0])
 
@@ -133,8 +137,8 @@ def _print_edits(
     searched = period.describe(bucket)
     summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
     summary += (
-        " An open edit is not listed if nothing has happened to it since the period began. `driftwarden "
-        "status` lists all open edits."
+        " An open edit is not listed if all of its events have expired. `driftwarden status` lists all open "
+        "edits."
     )
     if options.selected_format == "csv":
         out.write_document([finder.render_csv(log.loaded, matches)], options.output_file)
