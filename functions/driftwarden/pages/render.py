@@ -21,7 +21,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.version import __version__
-from driftwarden.wording.description import shorten_roles
+from driftwarden.wording.description import explain_certainty, shorten_roles
 from driftwarden.wording.display import format_levels
 from driftwarden.wording.marks import explain_marks
 
@@ -73,6 +73,7 @@ def _get_environment() -> Environment:
     )
     environment.globals["levels"] = list(SeverityLevel)
     environment.globals["ui"] = None
+    environment.globals["explain_certainty"] = explain_certainty
     environment.globals["explain_marks"] = explain_marks
     environment.filters["format_count"] = format_count
     environment.filters["format_levels"] = format_levels

@@ -26,6 +26,7 @@ from tests.support.gate.step_functions import RUN, FakeServiceError
 from tests.support.memory.memory_aws import ACCOUNT, CALLER, build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue, build_security_group
+from tests.support.scan.cloudtrail_records import build_record
 from tests.support.ui.browser import Browser, Page
 from tests.support.ui.deployment import MemoryDeployment
 
@@ -190,6 +191,35 @@ def test_plan_names_only_the_author_of_its_own_value(
     planned = shop.gate.last_plan
     assert ("role ops" in str(planned["review"])) is is_named
     assert ("role ops" in Browser().open(f"/plans/{planned['planId']}").text) is is_named
+
+
+def test_uncertain_author_is_explained_for_the_edit_its_plan_and_the_history(empty: MemoryDeployment) -> None:
+    note = '"Probably by" means that CloudTrail shows'
+    empty.watch(Group=build_security_group("sg-1"))
+    empty.scan()
+    assert note not in Browser().open("/history").text
+    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+    empty.account.get("Shop", "Group")["SecurityGroupIngress"].append(rule)
+    ranges = {"items": [{"cidrIp": "0.0.0.0/0"}]}
+    logged = {"ipProtocol": "tcp", "fromPort": 22, "toPort": 22, "ipRanges": ranges}
+    request = {"groupId": "sg-1", "ipPermissions": {"items": [logged]}}
+    empty.log_write(build_record("ec2", "AuthorizeSecurityGroupIngress", request), "ops")
+    empty.scan()
+
+    edit = Browser().open("/").follow("port 22")
+    assert note in edit.text
+    assert note in edit.press("Request revert", reason="undo").text
+    assert note in invoke_cli_without_capsys("revert", "show", empty.gate.last_plan["planId"]).out
+    assert note in Browser().open("/history").text
+
+
+def test_outcome_is_a_warning_if_critical_drift_remains(shop: MemoryDeployment, finding: str) -> None:
+    shop.drift(Policy=PUBLIC)
+    plan = Browser().open_edit(finding).press("Request revert", reason="undo").press(APPROVE, reason="ok")
+    shop.finish_run()
+    outcome = Browser().open(plan.path).read(".notice.lines.warning")
+    assert "verified by a rescan" in outcome
+    assert "Other high or critical drift remained in the stack. Request a revert" in outcome
 
 
 def test_page_has_all_that_revert_show_prints(empty: MemoryDeployment) -> None:
