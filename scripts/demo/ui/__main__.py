@@ -29,6 +29,7 @@ def main(arguments: Sequence[str]) -> None:
 
         progress.print_step("Run `driftwarden ui`")
         progress.print_detail("Every button works, and changes only the emulator.")
+        progress.print_detail("Links to the AWS console, such as Report and Audit record, need real AWS.")
         progress.print_detail("Here you can approve your own request. On AWS, that needs a second person.")
         progress.print_text("")
         # Never restored, so that a request that is still running at the end cannot reach AWS.
