@@ -160,7 +160,16 @@ class TestNotifications:
         (notification,) = receive_notifications(gate)
         assert notification["kind"] == "stopped"
         assert "at Execute; wrong stack" in notification["error"]
+        assert "Nothing was changed" not in notification["error"]
         assert [result["status"] for result in notification["results"]] == ["reverted", "reverted"]
+
+    def test_run_stopped_before_approval_says_that_nothing_was_changed(
+        self, gate: GateHarness, plan: dict[str, Any]
+    ) -> None:
+        gate.stop(plan, cause="wrong stack")
+        (notification,) = receive_notifications(gate)
+        assert "Nothing was changed" in notification["error"]
+        assert "wrong stack" in notification["error"]
 
     def test_changed_values_give_retry_input(self, gate: GateHarness, plan: dict[str, Any]) -> None:
         gate.decide(plan)
