@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from driftwarden.aws.error_codes import format_aws_error
+from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.aws.errors import may_have_taken_effect
 from driftwarden.core.errors import DriftwardenError, StackNotWatched, UnknownOutcomeError
 from driftwarden.core.stack_query import StackQuery
@@ -55,6 +55,12 @@ def invoke_scanner(deployment: Deployment, scanner: StackScanner) -> dict[str, A
             )
             body: dict[str, Any] = json.loads(response["Payload"].read())
         except AWS_ERRORS as error:
+            if get_error_code(error) == "TooManyRequestsException":
+                raise DriftwardenError(
+                    "Could not run the scan, because Lambda throttled the scanner. An administrator may have "
+                    "paused the scans (docs/guides/emergency.md), which `driftwarden doctor` shows. "
+                    "Otherwise the account has reached Lambda's concurrency quota, so try again later."
+                ) from error
             if not may_have_taken_effect(error):
                 raise
             raise UnknownOutcomeError(

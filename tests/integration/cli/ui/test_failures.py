@@ -256,6 +256,13 @@ def test_advice_fits_the_cause_of_a_failed_read(
     assert ("bucket exists" in printed) == (advice == "bucket exists")
 
 
+def test_throttled_scanner_is_explained_by_a_possible_pause(shop: MemoryDeployment) -> None:
+    shop.fail_with(build_client_error("TooManyRequestsException", status=429), "Invoke")
+    printed = " ".join(invoke_cli_without_capsys("scan", "Shop").out.split())
+    assert "may have paused the scans" in printed
+    assert "usually temporary" not in printed
+
+
 @pytest.mark.parametrize("fault", ["corrupt", "denied"])
 def test_edit_of_an_unreadable_history_does_not_look_ended(
     shop: MemoryDeployment, finding: str, fault: str
