@@ -141,6 +141,8 @@ def _list_requested_drift(outcome: RunOutcome) -> list[RemainingDrift]:
 def _build_retry_instructions(outcome: RunOutcome, links: NotificationLinks) -> dict[str, Any] | None:
     """Return the link and input that request the rest of the scope, or None if a retry does not apply."""
     has_failed = any(not result.status.is_applied for result in outcome.results)
+    # A run can fail before its first write. Without a scope, it is unknown what was requested.
+    has_failed |= outcome.ending is RunStatus.FAILED and outcome.scope is not None
     is_unfinished = has_failed or outcome.ending in (RunStatus.PARTIALLY_REVERTED, RunStatus.EXPIRED)
     if not links.revert or not is_unfinished:
         return None
