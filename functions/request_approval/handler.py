@@ -153,7 +153,7 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
         state_input = last_state.input
     cause = f"at {state_name}; {info.cause or 'no cause given'}"
     if state_name == APPROVAL_STATE:
-        cause = f"Nothing was changed, because the request was not approved yet. It stopped {cause}"
+        cause = f"Nothing was changed, because the revert had not started. It was stopped {cause}"
     error = {"Error": info.status, "Cause": cause}
     return record_outcome(
         environment,

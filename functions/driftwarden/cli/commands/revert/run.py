@@ -143,7 +143,7 @@ def _format_counts(response: dict[str, Any]) -> str:
     if response["resources"]:
         counts.append(f"{format_count(response['resources'], 'resource')} to revert")
     if response["removals"]:
-        counts.append(f"{format_count(response['removals'], 'resource')} with values to remove")
+        counts.append(f"values to remove from {format_count(response['removals'], 'resource')}")
     if response["refused"]:
         counts.append(f"{response['refused']:,} left out")
     return ", ".join(counts)
