@@ -96,6 +96,37 @@ def test_request_of_0_12_is_approved_and_executed(gate: GateHarness) -> None:
     assert "MessageRetentionPeriod changed from 3600 to 86400" in get_last_email(gate)[1]
 
 
+@pytest.mark.parametrize(
+    ("attributes", "status"),
+    [
+        ({"Policy": POLICY}, "reverted"),
+        ({"MessageRetentionPeriod": "7200"}, "changedSincePlanned"),
+        ({"VisibilityTimeout": "43200"}, "changedSincePlanned"),
+    ],
+    ids=["unrelated drift", "other value", "possible containment"],
+)
+def test_request_of_0_12_is_checked_against_later_drift(
+    gate: GateHarness, attributes: dict[str, str], status: str
+) -> None:
+    plan = load_request(gate, "0.12.0")
+    gate.decide(plan)
+    gate.harness.sqs.set_queue_attributes(QueueUrl=gate.queues["Orders"], Attributes=attributes)
+    assert gate.execute(plan) == {"results": {status: 1}}
+
+
+def test_repeated_request_of_0_12_is_written_only_once(gate: GateHarness) -> None:
+    old = load_request(gate, "0.12.0")
+    new = gate.plan(findings=old["review"]["scope"]["findings"])
+    assert new["planId"] != old["planId"], "the warnings were reworded, so a second request opens"
+    gate.request_approval(new, token="token-2")
+    gate.decide(old, by="d-1")
+    gate.decide(new, by="d-2")
+    assert gate.execute(new) == {"results": {"reverted": 1}}
+
+    gate.calls.recorded.clear()
+    assert (gate.execute(old), gate.calls.writes) == ({"results": {"reverted": 1}}, [])
+
+
 def test_request_from_before_0_12_writes_nothing(gate: GateHarness) -> None:
     plan = load_request(gate, "0.11.0")
     gate.decide(plan)
