@@ -139,5 +139,10 @@ def test_request_from_before_0_12_writes_nothing(gate: GateHarness) -> None:
     assert "request a new revert" in " ".join(get_last_email(gate)[1].split())
 
 
-def test_request_from_before_0_12_can_be_cancelled(gate: GateHarness) -> None:
-    assert gate.cancel(load_request(gate, "0.11.0"))["decision"] == "cancel"
+@pytest.mark.parametrize("release", ["0.11.0", "0.12.0"])
+def test_request_of_an_earlier_release_can_be_cancelled(gate: GateHarness, release: str) -> None:
+    assert gate.cancel(load_request(gate, release))["decision"] == "cancel"
+
+
+def test_request_of_0_12_can_be_rejected(gate: GateHarness) -> None:
+    assert gate.decide(load_request(gate, "0.12.0"), "reject")["decision"] == "reject"
