@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.aws.errors import may_have_taken_effect
@@ -15,6 +15,12 @@ from driftwarden.deployment.lookup import Deployment, StackScanTarget, translate
 from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.fleet.discovery.inventory import build_scan_request
 from driftwarden.storage.s3 import AWS_ERRORS
+
+SCANNER_THROTTLED: Final = (
+    "Could not run the scan, because Lambda throttled the scanner. An administrator may have paused the "
+    "scans (docs/guides/emergency.md), which `driftwarden doctor` shows. Otherwise the account has reached "
+    "Lambda's concurrency quota, so try again later."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,11 +62,7 @@ def invoke_scanner(deployment: Deployment, scanner: StackScanner) -> dict[str, A
             body: dict[str, Any] = json.loads(response["Payload"].read())
         except AWS_ERRORS as error:
             if get_error_code(error) == "TooManyRequestsException":
-                raise DriftwardenError(
-                    "Could not run the scan, because Lambda throttled the scanner. An administrator may have "
-                    "paused the scans (docs/guides/emergency.md), which `driftwarden doctor` shows. "
-                    "Otherwise the account has reached Lambda's concurrency quota, so try again later."
-                ) from error
+                raise DriftwardenError(SCANNER_THROTTLED) from error
             if not may_have_taken_effect(error):
                 raise
             raise UnknownOutcomeError(

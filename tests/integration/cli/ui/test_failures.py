@@ -263,6 +263,23 @@ def test_throttled_scanner_is_explained_by_a_possible_pause(shop: MemoryDeployme
     assert "usually temporary" not in printed
 
 
+@pytest.mark.parametrize(
+    ("error", "is_throttled"), [("Lambda.TooManyRequestsException", True), ("PublishError", False)]
+)
+def test_throttled_fleet_is_explained_by_a_possible_pause(
+    empty: MemoryDeployment, monkeypatch: pytest.MonkeyPatch, error: str, is_throttled: bool
+) -> None:
+    empty.run_fleet()
+    responses = {
+        "StartExecution": {"executionArn": "execution"},
+        "DescribeExecution": {"status": "FAILED", "error": error},
+    }
+    monkeypatch.setattr(empty, "_respond_to_person", lambda operation, _: responses.get(operation))
+    printed = " ".join(invoke_cli_without_capsys("scan").out.split())
+    assert ("may have paused the scans" in printed) == is_throttled
+    assert ("then redrive it" in printed) != is_throttled
+
+
 @pytest.mark.parametrize("fault", ["corrupt", "denied"])
 def test_edit_of_an_unreadable_history_does_not_look_ended(
     shop: MemoryDeployment, finding: str, fault: str

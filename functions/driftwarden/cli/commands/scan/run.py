@@ -33,7 +33,7 @@ from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.deployment.lookup import Deployment, FleetScanTarget, translate_aws_errors
-from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
+from driftwarden.deployment.scanners import SCANNER_THROTTLED, find_stack_scanner, invoke_scanner
 from driftwarden.deployment.watched import WatchedStacks
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.fleet.discovery.alert_state import locate_alert_state
@@ -150,10 +150,13 @@ def _run_fleet(deployment: Deployment, fleet: FleetScanTarget) -> datetime:
     client = deployment.clients.retrying_client("stepfunctions")
     arn = started["executionArn"]
     while True:
-        status = client.describe_execution(executionArn=arn)["status"]
+        execution = client.describe_execution(executionArn=arn)
+        status = execution["status"]
         if status != "RUNNING":
             break
         time.sleep(_POLL_SECONDS)
+    if execution.get("error") == "Lambda.TooManyRequestsException":
+        raise DriftwardenError(SCANNER_THROTTLED)
     if status != "SUCCEEDED":
         raise DriftwardenError(
             f"The scan of the fleet stopped with status {status}. Check the Step Functions execution {arn}, "
