@@ -166,6 +166,14 @@ def test_report_that_cannot_be_read_is_counted(exposed: MemoryDeployment, fault:
         assert line["physicalId"] == "(the report could not be read)"
 
 
+def test_search_says_that_an_edit_without_a_scan_has_no_report(shop: MemoryDeployment) -> None:
+    shop.edit_queue(VisibilityTimeout=5)
+    invoke_cli_without_capsys("revert", "request", "Shop", "--source", "cloudformation", "--reason", "undo")
+    page = search("receipts")
+    assert "1 report could not be read" in page.text
+    assert "An edit has no report if no deployed scanner has found it" in page.text
+
+
 def test_refresh_forgets_a_deleted_report(exposed: MemoryDeployment) -> None:
     page = search("by:mal")
     page.press("Filter", since="2027-03-01")
