@@ -214,6 +214,14 @@ def test_rules_in_the_state_bucket_of_cdkd_are_listed(empty: MemoryDeployment) -
     assert "Cannot tell" not in page.text
 
 
+def test_fleet_with_a_pattern_is_told_how_to_watch_resources_outside_stacks(shop: MemoryDeployment) -> None:
+    shop.fleet.table["include"] = ["Shop*"]
+    shop.run_fleet()
+    text = open_page().read("#outside")
+    assert f"Not watched {REGION}" in text
+    assert "unmanaged_resources = true" in text
+
+
 def test_only_a_running_fleet_watches_resources_outside_stacks(shop: MemoryDeployment) -> None:
     assert f"Not watched {REGION}" in open_page().read("#outside")
 
