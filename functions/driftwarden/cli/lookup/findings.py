@@ -15,8 +15,10 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.revert_groups import RevertGroup, find_revert_group
 from driftwarden.findings.storage.store import load_supported_history
 from driftwarden.reports.document import ScanReport
+from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.latest import load_latest_report, load_report_at
 from driftwarden.storage.s3 import ReportBucket
@@ -135,6 +137,20 @@ def list_open_findings(bucket: ReportBucket, stored: StoredFinding) -> list[Stor
         return []
     load_report = cache(partial(load_report_at, bucket, stored.stack))
     return [_add_finding(stored, tracked, load_report) for tracked in stored.history.open_findings]
+
+
+def load_revert_group(
+    bucket: ReportBucket, stored: StoredFinding, commands: StackCommands
+) -> RevertGroup | None:
+    """Return the command that reverts a finding with its author's other edits. Raises PublishError."""
+    if stored.history is None:
+        return None
+    # A scan after a change event reads only one resource, so the values can be in several reports.
+    reports = {
+        item.report.finished_at: item.report for item in list_open_findings(bucket, stored) if item.report
+    }
+    reported = [finding for time in sorted(reports) for finding in reports[time].findings]
+    return find_revert_group(commands, stored.id, reported, stored.history)
 
 
 def _add_finding(

@@ -23,6 +23,9 @@ MAX_STEP_LENGTH: Final = 350
 _MAX_BLOCK_LENGTH: Final = MAX_DESCRIPTION_LENGTH - 500
 """Reserves 500 characters for the note after a block."""
 _MOVED: Final = "A command that is too long for this list is at the top of this message."
+_OMITTED: Final = "The email has more commands, which are too long for this message."
+_MAX_COMMANDS_LENGTH: Final = 5_500
+"""Leaves room in the block for what changed, and ensures that no command is truncated."""
 _MAX_RELATED_RESOURCES: Final = 10
 _ESCAPES: Final = str.maketrans({"`": "'", "&": "&amp;", "<": "&lt;", ">": "&gt;"})
 
@@ -34,6 +37,8 @@ def build_chat_message(document: AlertDocument) -> str:
     long_commands = [step for step in document.next_steps if len(_escape(step)) > MAX_STEP_LENGTH]
     # A note takes its place in the list. Otherwise a riskier revert would look like the first choice.
     moved = dict.fromkeys(long_commands, _MOVED)
+    while len(_escape("".join(long_commands))) > _MAX_COMMANDS_LENGTH:
+        moved[long_commands.pop()] = _OMITTED
     steps = dict.fromkeys(moved.get(step, step) for step in format_steps(document))
     text = "\n".join([*long_commands, *format_body(document)])
     if len(_escape(text)) > _MAX_BLOCK_LENGTH:
