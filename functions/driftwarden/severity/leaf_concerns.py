@@ -61,7 +61,7 @@ _PLAIN_TEXT: Final = re.compile(
     r"(?!.*(?i:secret|pass|token|key))(?:[A-Z]?[a-z]+(?:[-_ ][a-z]+)?\d?|[A-Z_]+)"
 )
 """Words (`read-only`) or a keyword (`DEBUG`). Other text may be a credential, an address or a program."""
-_INCIDENT_MARKER: Final = re.compile(
+INCIDENT_MARKER: Final = re.compile(
     r"(?i)quarantin|isolat|incident|forensic|compromis|lock.?down|legal.?hold"
 )
 _ADMITS_CALLERS: Final = compile_words(
@@ -120,7 +120,7 @@ def _adds_caller_check(write: LeafChange) -> bool:
 def _removes_incident_marker(write: LeafChange) -> bool:
     """Match a key or a live value such as `quarantined`, unless the written value has such a word too."""
     nested_keys = write.path[1:]
-    return bool(_INCIDENT_MARKER.search(f"{nested_keys}{write.before}")) and not _INCIDENT_MARKER.search(
+    return bool(INCIDENT_MARKER.search(f"{nested_keys}{write.before}")) and not INCIDENT_MARKER.search(
         str(write.after)
     )
 

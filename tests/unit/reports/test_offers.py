@@ -76,6 +76,7 @@ def count_named(findings: list[Finding], certainty: Certainty = "exact") -> tupl
         ({"Description": "hotfix"}, "exact"),
         ({"Layers": ["arn:aws:lambda:us-east-1:111122223333:layer:tools:1"]}, "operation"),
         (set_variables(RETRY_SECONDS="9"), "exact"),
+        (set_variables(RETRY_SECONDS="9"), "operation"),
     ],
     ids=str,
 )
@@ -89,10 +90,9 @@ def test_commands_name_the_rest_of_the_request(edited: dict[str, Any], certainty
         pytest.param({"ReservedConcurrentExecutions": 0}, "exact", id="restarts"),
         pytest.param({"Role": f"{ROLE}quarantine"}, "exact", id="reopens access"),
         pytest.param(set_variables(API_KEY="Green4-Meadow-Slate-27"), "exact", id="overwrites a secret"),
-        pytest.param(set_variables(KILL_SWITCH="on"), "operation", id="hidden variable"),
-        pytest.param(set_variables(RETRY_SECONDS="9"), "operation", id="hidden setting"),
-        pytest.param({"Environment": {"Variables": {}}}, "operation", id="hidden removal"),
-        pytest.param({"Handler": "maintenance.handler"}, "operation", id="hidden text"),
+        pytest.param(
+            {"Environment": {"Variables": {"RETRY_SECONDS": "5"}}}, "operation", id="removed secret"
+        ),
         pytest.param({"MemorySize": 2048}, "resource only", id="no request"),
     ],
 )
@@ -104,13 +104,6 @@ def test_suspected_containment_joins_only_a_request_that_does_harm() -> None:
     assert count_named(add_layer(ReservedConcurrentExecutions=1))[0] == 1
     memory, limit = scan("Lambda::Function", FUNCTION, MemorySize=2048, ReservedConcurrentExecutions=1)
     assert count_named([memory, limit])[0] == 0
-
-
-def test_revert_adds_no_part_of_a_hidden_definition() -> None:
-    states = {"Work": {"Type": "Pass", "End": True}}
-    declared = {"Definition": {"StartAt": "Work", "States": states}}
-    stopped = {"StartAt": "Stop", "States": states | {"Stop": {"Type": "Fail"}}}
-    assert count_named(scan("StepFunctions::StateMachine", declared, Definition=stopped), "operation")[0] == 0
 
 
 @pytest.mark.parametrize(

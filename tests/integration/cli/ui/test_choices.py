@@ -82,8 +82,9 @@ def test_page_of_a_denial_warns_of_containment_and_that_of_its_request_leaves_it
     browser = Browser()
     assert "contain an incident" in browser.open_edit(ids["QueuePolicy"]).read("[aria-label=Revert] .notice")
     browser.open_edit(ids["VisibilityTimeout"]).press("Request revert", reason="undo")
-    offered = find_command(alert["text"], "revert request")[2:-2]
-    assert shop.list_inputs()[0]["findings"] == offered == [ids["VisibilityTimeout"]]
+    assert shop.list_inputs()[0]["findings"] == [ids["VisibilityTimeout"]]
+    assert set(alert["revertRequest"]["findings"]) == set(ids.values())
+    assert alert["revertRequestIsLabelled"]
 
 
 def test_containment_needs_its_checkbox_and_a_forged_id_is_ignored(empty: MemoryDeployment) -> None:

@@ -278,7 +278,7 @@ def test_edit_offers_the_other_edits_of_the_alerts_command(queues: MemoryDeploym
 
     browser = Browser(*find_command(alert["text"], "ui")[1:])
     page = browser.open(browser.start_path)
-    assert "reverts 2 edits" in page.read("aside")
+    assert "can revert 2 edits" in page.read("aside")
     page.follow("Review and revert all").press("Request revert", reason="undo")
     assert list_requested(queues) == [{ids["Jobs"], ids["Mail"]}]
     assert "Review and revert all" not in browser.open_edit(ids["News"]).text
