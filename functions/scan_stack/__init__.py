@@ -1,1 +1,1 @@
-"""The scanner Lambda function. Each invocation scans one stack; `run` has the sequence of steps."""
+"""The scanner Lambda function. Each invocation scans one stack. Start at `scan_stack` in `run.py`."""
