@@ -144,7 +144,7 @@ def test_events_cannot_be_overwritten_or_deleted(example: SynthesizedApp) -> Non
 
 
 ALARMS_TOPIC = "AlarmsTopic3A2DFEBA"
-"""Its logical id in 0.12.0. A new id would replace the topic, and lose its subscribers."""
+"""Its logical id in 0.13.0. A new id would replace the topic, and lose its subscribers."""
 
 
 def test_the_key_rotates_and_encrypts_all_queues_and_topics_except_for_alarms(

@@ -110,7 +110,7 @@ def test_source_identity_does_not_mark_a_person() -> None:
     assert parse_write_event(record).to_writer(OWN, str).is_tool
 
 
-def test_event_that_an_earlier_release_queued_keeps_its_caller() -> None:
+def test_event_without_an_identity_keeps_its_caller() -> None:
     event = replace(parse_write_event(use_role(account=OTHER)), identity="", account="")
     writer = event.to_writer(OWN, str)
     assert (writer.key, writer.name) == ("job", f"role {OTHER}/Admin")

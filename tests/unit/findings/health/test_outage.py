@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import timedelta
 from typing import Any
 
@@ -10,7 +9,7 @@ import pytest
 
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import ResourceResult
-from driftwarden.core.formatting.timestamps import format_timestamp, parse_timestamp
+from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Outcome
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
@@ -91,24 +90,6 @@ def test_revisions_of_the_open_outages(scans: list[Scan], revisions: list[int]) 
 def test_later_alert_names_the_new_resource() -> None:
     (problem,) = apply(AccountFacts(), [ONE, BOTH]).problems
     assert "Not fully compared in Shop: B." in problem.message
-
-
-def test_outage_of_an_earlier_release_ends() -> None:
-    problem = {
-        "key": "k",
-        "kind": "account",
-        "severity": "high",
-        "summary": "",
-        "message": "",
-        "since": format_timestamp(START),
-    }
-    stored = {
-        "schemaVersion": 2,
-        "problems": [problem],
-        "failedStacks": {"111122223333/us-east-1/Shop": format_timestamp(START)},
-    }
-    (ended,) = apply(AccountFacts.parse(json.dumps(stored).encode()), [{}]).problems
-    assert ended.ended_at == START
 
 
 def test_scan_that_ended_just_before_the_first_one_joins_without_an_alert() -> None:

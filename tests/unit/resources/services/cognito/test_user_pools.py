@@ -130,7 +130,7 @@ def test_attribute_of_a_deleted_identity_provider_is_no_finding() -> None:
 
 
 def downgrade_snapshot(watched: WatchedResource, **fields: Any) -> None:
-    """Make it one of 0.11.0, which stored the attributes only if the template had a Schema."""
+    """Remove the snapshot's read format for Schema, as if an earlier release had stored it."""
     assert watched.snapshot and watched.snapshot.deployment
     formats = dict(watched.snapshot.deployment.read_formats)
     formats.pop("Schema", None)
