@@ -19,7 +19,9 @@ from driftwarden.core.severity import SeverityLevel
 
 CLEAN: Final = 0
 DRIFTED: Final = 1
-"""A resource drifted or was deleted. A crash exits with the same code."""
+"""A resource drifted or was deleted."""
+FAILED: Final = 1
+"""The stack could not be scanned. Drift and a crash exit with the same code."""
 INCOMPLETE: Final = 2
 """No drift was found, but there is a gap that the user can clear, or the stack is empty or unsettled."""
 
@@ -89,7 +91,7 @@ def is_checked(resource: ResourceResult) -> bool:
 
 
 def combine_exit_codes(*statuses: int) -> int:
-    """Combine exit codes; DRIFTED takes precedence over INCOMPLETE."""
+    """Combine exit codes; DRIFTED and FAILED take precedence over INCOMPLETE."""
     if DRIFTED in statuses:
         return DRIFTED
     if INCOMPLETE in statuses:

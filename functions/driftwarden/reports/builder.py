@@ -8,7 +8,7 @@ from typing import Any
 
 from driftwarden.aws.error_codes import is_denied
 from driftwarden.core.errors import StateNotFound, summarize_error
-from driftwarden.core.exit_codes import DRIFTED, compute_exit_code, get_not_compared_cause, is_checked
+from driftwarden.core.exit_codes import FAILED, compute_exit_code, get_not_compared_cause, is_checked
 from driftwarden.core.faults import Fault
 from driftwarden.core.findings import Finding, GapCause, ResourceResult, StackReport
 from driftwarden.core.formatting.safe_json import to_json_value
@@ -87,7 +87,7 @@ def build_failure_report(
     return ScanReport.model_validate(
         {
             **_build_header(scan, ref, finished),
-            "exitStatus": DRIFTED,
+            "exitStatus": FAILED,
             "summary": summarize(()),
             "findings": [],
             "resources": [],
