@@ -47,16 +47,22 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
     for text in sorted(set(ids)):
         require_full_id(text)
         finding = by_id[complete_id(text, by_id)]
-        siblings = [item for item in findings if item.logical_id == finding.logical_id]
-        position = [item.id for item in siblings].index(text)
-        if _list_identities(siblings)[position] is None:
-            raise UsageError(
-                f"The id {text} cannot be used, because the finding's path has a masked key and cannot be "
-                "told apart from similar findings. Select the whole stack, or pass the path to --only: "
-                f"{format_location(finding)}"
-            )
+        if reason := explain_ambiguity(finding, findings):
+            raise UsageError(f"The id {text} cannot be used, because {reason}: {format_location(finding)}")
         selected.append(finding)
     return selected
+
+
+def explain_ambiguity(finding: Finding, findings: Sequence[Finding]) -> str:
+    """Return why a finding's id cannot select it from the `findings` of its scan, or "" if the id can."""
+    siblings = [item for item in findings if item.logical_id == finding.logical_id]
+    position = [item.id for item in siblings].index(finding.id)
+    if _list_identities(siblings)[position] is not None:
+        return ""
+    return (
+        "the finding's path has a masked key and cannot be told apart from similar findings. Select the "
+        "whole stack, or pass the path to --only"
+    )
 
 
 def _list_identities(findings: Iterable[Finding]) -> list[str | None]:
