@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any, Final
 
-from driftwarden.cli.commands.revert import DecisionOptions, PlanOptions, RequestOptions
+from driftwarden.cli.commands.revert import ApprovalOptions, DecisionOptions, PlanOptions, RequestOptions
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import DeploymentOptions
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.construct_paths import contains_construct, is_construct_path
-from driftwarden.core.errors import UsageError
+from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.finding_ids import is_finding_id, is_id_part, require_full_id
 from driftwarden.core.formatting.names import format_count
+from driftwarden.core.grouping import group_by
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_supported_history
-from driftwarden.gate.client import ApprovalClient
+from driftwarden.gate.client import ApprovalClient, PlanStatus
 from driftwarden.gate.documents import shorten_id
 from driftwarden.gate.messages.approval_text import group_writes, render_review
 from driftwarden.gate.messages.fields import build_stack_fields
@@ -31,12 +33,32 @@ _CONFLICTING_ARGUMENTS: Final = (
     "Name either finding ids, or one stack or construct path. Finding ids cannot be combined with "
     "--stack-region, --source or --remove-undeclared."
 )
+_DECLINED: Final = "No decision was sent, so the plan was neither approved nor rejected."
 
 
 def request_revert(options: RequestOptions) -> int:
-    """Ask the gate for a plan, and print its id."""
+    """Ask the gate for a plan for each stack, and print the plan ids."""
     gate = _GateSession(options)
     selection = _build_selection(gate.client, options, gate.caller_region)
+    by_stack = group_by(selection.get("findings", ()), lambda text: text.partition("-")[0])
+    if len(by_stack) <= 1:
+        gate.print_result(_send_request(gate, options, selection), [])
+        return SUCCESS
+
+    responses: list[dict[str, Any]] = []
+    for ids in by_stack.values():
+        send = partial(_send_request, gate, options, {"findings": ids})
+        responses.append({"findings": ids} | gate.try_send(f"The request for {' '.join(ids)}", send))
+        gate.out.print_line("")
+    waiting = [shorten_id(r["planId"]) for r in responses if r.get("outcome") in ("planned", "alreadyOpen")]
+    lines = [f"Stacks with a plan awaiting approval: {len(waiting)} of {len(responses)}."]
+    if waiting:
+        command = _format_command(options, "approve", *waiting, "--reason", "reviewed")
+        lines.append(f"Ask an approver to run: {command}")
+    return gate.print_results(responses, lines)
+
+
+def _send_request(gate: _GateSession, options: RequestOptions, selection: dict[str, Any]) -> dict[str, Any]:
     response = gate.client.request(selection, options.reason)
 
     plan_id = shorten_id(response["planId"])
@@ -54,14 +76,14 @@ def request_revert(options: RequestOptions) -> int:
         get_invocation().handled_ids.update(group_writes(review))
         lines += render_review(review)
     lines.append(f"Review it: {_format_command(options, 'show', plan_id)}")
-    gate.print_result(response, lines)
-    return SUCCESS
+    gate.print_text(lines)
+    return response
 
 
 def show_plan(options: PlanOptions) -> int:
     """Print a plan and its status."""
     gate = _GateSession(options)
-    _refuse_finding_id(gate.client, options)
+    _refuse_finding_id(gate.client, options, options.plan_id)
     plan_status = gate.client.get_plan_status(options.plan_id)
     gate.print_result(serialize_plan_status(plan_status), render_plan_status(plan_status))
     return SUCCESS
@@ -80,17 +102,70 @@ def print_requests(options: DeploymentOptions) -> int:
     return SUCCESS
 
 
-def approve_plan(options: DecisionOptions) -> int:
-    """Print a plan and approve it, unless the user declines in a terminal."""
+def approve_plans(options: ApprovalOptions) -> int:
+    """Print all plans, and approve those that the user does not decline in a terminal."""
     gate = _GateSession(options)
-    _refuse_finding_id(gate.client, options)
-    plan_status = gate.client.get_plan_status(options.plan_id)
+    plans: dict[str, PlanStatus] = {}
+    for text in options.plan_ids:
+        _refuse_finding_id(gate.client, options, text)
+        plan_status = gate.client.get_plan_status(text)
+        plans[plan_status.plan.plan_id] = plan_status
+    if len(options.plan_ids) > 1:
+        return _approve_several(gate, options, plans)
+
     for line in render_plan_status(plan_status):
         gate.out.print_line(line)
     if sys.stdin.isatty() and not gate.out.confirm("Approve this plan?"):
-        gate.out.print_line("No decision was sent, so the plan was neither approved nor rejected.")
+        gate.out.print_line(_DECLINED)
         return FAILED
+    gate.print_result(_send_approval(gate, options, plan_status), [])
+    return SUCCESS
 
+
+def _approve_several(gate: _GateSession, options: ApprovalOptions, plans: dict[str, PlanStatus]) -> int:
+    for plan_status in plans.values():
+        for line in (*render_plan_status(plan_status), ""):
+            gate.out.print_line(line)
+    confirmed = set(plans)
+    if sys.stdin.isatty():
+        confirmed = {
+            key for question, ids in _list_questions(plans) if gate.out.confirm(question) for key in ids
+        }
+
+    responses = []
+    for plan_id, plan_status in plans.items():
+        subject = f"Plan {_name_plan(plan_status)}"
+        if plan_id in confirmed:
+            response = gate.try_send(subject, partial(_send_approval, gate, options, plan_status))
+        else:
+            gate.out.print_line(f"{subject}: {_DECLINED}")
+            response = {"error": _DECLINED}
+        responses.append({"planId": plan_id} | response)
+    count = sum("error" not in response for response in responses)
+    return gate.print_results(responses, [f"You approved {count} of {format_count(len(plans), 'plan')}."])
+
+
+def _list_questions(plans: dict[str, PlanStatus]) -> list[tuple[str, list[str]]]:
+    """Return each question with its plan ids. A plan that may undo containment gets its own question."""
+    questions = []
+    unmarked = {}
+    for plan_id, plan_status in plans.items():
+        name = _name_plan(plan_status)
+        if marks := sorted({item.mark for _, item in plan_status.plan.plan.list_items() if item.mark}):
+            questions.append((f"{', '.join(marks)}: approve plan {name}?", [plan_id]))
+        else:
+            unmarked[plan_id] = name
+    if unmarked:
+        question = f"Approve {format_count(len(unmarked), 'plan')}: {', '.join(unmarked.values())}?"
+        questions.insert(0, (question, list(unmarked)))
+    return questions
+
+
+def _name_plan(plan_status: PlanStatus) -> str:
+    return f"{shorten_id(plan_status.plan.plan_id)} ({plan_status.plan.plan.stack})"
+
+
+def _send_approval(gate: _GateSession, options: ApprovalOptions, plan_status: PlanStatus) -> dict[str, Any]:
     # Without a run, the recorder says that no approval is pending.
     number = plan_status.number or None
     response = gate.client.decide(plan_status.plan.plan_id, "approve", reason=options.reason, number=number)
@@ -98,14 +173,14 @@ def approve_plan(options: DecisionOptions) -> int:
     if response["missing"]:
         message += f" It needs {format_count(response['missing'], 'more approval')} before the revert starts."
     message += f" Follow it: {_format_command(options, 'show', shorten_id(plan_status.plan.plan_id))}"
-    gate.print_result(response, [message])
-    return SUCCESS
+    gate.print_text([message])
+    return response
 
 
 def cancel_request(options: DecisionOptions) -> int:
     """Cancel a request that is waiting for approval."""
     gate = _GateSession(options)
-    _refuse_finding_id(gate.client, options)
+    _refuse_finding_id(gate.client, options, options.plan_id)
     response = gate.client.cancel(options.plan_id, options.reason)
     gate.print_result(response, [f"Cancelled: plan {shorten_id(response['planId'])}. Nothing was changed."])
     return SUCCESS
@@ -114,7 +189,7 @@ def cancel_request(options: DecisionOptions) -> int:
 def reject_plan(options: DecisionOptions) -> int:
     """Reject a plan."""
     gate = _GateSession(options)
-    _refuse_finding_id(gate.client, options)
+    _refuse_finding_id(gate.client, options, options.plan_id)
     response = gate.client.decide(options.plan_id, "reject", reason=options.reason)
     gate.print_result(response, [f"Rejected: plan {shorten_id(response['planId'])}. Nothing was changed."])
     return SUCCESS
@@ -133,9 +208,28 @@ class _GateSession:
         """Print `value` with `--json`, and otherwise the lines."""
         if self.out.json:
             self.out.print_json(value)
-            return
-        for line in lines:
-            self.out.print_line(line)
+        self.print_text(lines)
+
+    def print_text(self, lines: Iterable[str]) -> None:
+        """Print lines, except with `--json`."""
+        if not self.out.json:
+            for line in lines:
+                self.out.print_line(line)
+
+    def try_send(self, subject: str, send: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+        """Return the gate's response, or print and return its `error`, so that other stacks can go ahead."""
+        try:
+            return send()
+        except DriftwardenError as error:
+            self.out.print_error(f"{subject}:", *error.lines)
+            return {"error": str(error)}
+
+    def print_results(self, responses: list[dict[str, Any]], lines: Iterable[str]) -> int:
+        """Print like `print_result`, and return the exit code, which is FAILED if a response has an error."""
+        self.print_result(responses, lines)
+        if any("error" in response for response in responses):
+            return FAILED
+        return SUCCESS
 
 
 def _format_counts(response: dict[str, Any]) -> str:
@@ -149,9 +243,8 @@ def _format_counts(response: dict[str, Any]) -> str:
     return ", ".join(counts)
 
 
-def _refuse_finding_id(client: ApprovalClient, options: PlanOptions) -> None:
+def _refuse_finding_id(client: ApprovalClient, options: DeploymentOptions, finding_id: str) -> None:
     """Raise UsageError if a finding id stands for the plan id. Its plan may have other writes too."""
-    finding_id = options.plan_id
     if not is_finding_id(finding_id):
         return
     message = f"{finding_id} is the id of a finding, but this command needs the id of a plan."
