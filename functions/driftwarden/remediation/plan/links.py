@@ -22,11 +22,14 @@ from driftwarden.scan.stack import StackScanDetails
 _PRINCIPAL_PROPERTIES: Final = ("Groups", "GroupName", "Roles", "RoleName", "Users", "UserName")
 
 
-def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> dict[str, list[str]]:
+def find_linked_resources(
+    reverted: Collection[str], scan: StackScanDetails, unread: Collection[str] = ()
+) -> dict[str, list[str]]:
     """Map each resource with unsuppressed drift to the reverted resources that it is linked to.
 
     Two resources are linked if a declared or drifted value of one refers to the other. All resources are
-    given by logical id, and a resource without links is omitted.
+    given by logical id, and a resource without links is omitted. The `unread` resources may have drift, so
+    they are mapped too.
     """
     records = scan.state.records
     context = scan.scanner.context
@@ -57,7 +60,7 @@ def find_linked_resources(reverted: Collection[str], scan: StackScanDetails) -> 
 
     links: dict[str, list[str]] = {}
     for name in sorted(records.keys() & reverted):
-        for other in sorted(records.keys() & findings.keys() - {name}):
+        for other in sorted(records.keys() & {*findings, *unread} - {name}):
             if list_named(name) & list_parts(other) or list_named(other) & list_parts(name):
                 links.setdefault(other, []).append(name)
     return links
