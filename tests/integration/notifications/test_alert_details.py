@@ -155,7 +155,7 @@ class TestAuthor:
     def test_known_author_needs_no_second_look(self, fleet: CreationFleet) -> None:
         set_rule(fleet, "Intruder", "0.0.0.0/0", 22)
         (alert,) = [alert for alert in fleet.run() if alert["topic"] == "alerts"]
-        assert "by job (role Intruder), " in alert["text"]
+        assert "By job (role Intruder), " in alert["text"]
         assert "15 minutes" not in alert["text"]
 
     def test_session_name_comes_with_its_whole_role(self, fleet: CreationFleet) -> None:

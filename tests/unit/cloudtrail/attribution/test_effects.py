@@ -240,7 +240,7 @@ OPEN = "AuthorizeSecurityGroupIngress"
             {"policyArn": ATTACHED.live},
             OTHER,
         ),
-        "rule": (PORT, OPEN, open_port(22), HIDDEN),
+        "rule": (PORT, OPEN, open_port(22), SAME),
         "rule for another port": (PORT, OPEN, open_port(443), UNRELATED),
         "removal of a rule": (PORT.undo(), "RevokeSecurityGroupIngress", open_port(22), SAME),
         "edit of a separate rule": (
@@ -274,6 +274,52 @@ OPEN = "AuthorizeSecurityGroupIngress"
 )
 def test_element(change: Change, operation: str, parameters: dict[str, Any], effect: Effect) -> None:
     assert rate(change, operation, parameters) is effect
+
+
+SSH = {"ipProtocol": "tcp", "fromPort": 22, "toPort": 22}
+WORLD = {"ipRanges": {"items": [{"cidrIp": "0.0.0.0/0"}]}, "groups": {}}
+OFFICE = {"ipRanges": {"items": [{"cidrIp": "10.0.0.0/8", "description": "0.0.0.0/0"}]}}
+
+
+@table(
+    "operation, rules, effect",
+    {
+        "among others": (OPEN, [SSH | OFFICE, SSH | WORLD], SAME),
+        "other protocol": (OPEN, [SSH | WORLD | {"ipProtocol": "udp"}], UNRELATED),
+        "wider ports": (OPEN, [SSH | WORLD | {"toPort": 80}], UNRELATED),
+        "other source": (OPEN, [SSH | OFFICE], UNRELATED),
+        "parts of two rules": (OPEN, [SSH | OFFICE, {"ipProtocol": "-1"} | WORLD], UNRELATED),
+        "other direction": ("AuthorizeSecurityGroupEgress", [SSH | WORLD], UNRELATED),
+        "new description": ("UpdateSecurityGroupRuleDescriptionsIngress", [SSH | WORLD], HIDDEN),
+        "similar removal": ("RevokeSecurityGroupIngress", [SSH | WORLD | {"toPort": 80}], UNRELATED),
+        "unknown shape": (OPEN, [{"port": 22, "from": "0.0.0.0/0"}], HIDDEN),
+    },
+)
+def test_request_must_add_exactly_the_rule(operation: str, rules: list[Any], effect: Effect) -> None:
+    assert rate(PORT, operation, {"ipPermissions": {"items": rules}}) is effect
+
+
+@table(
+    "name, peer, logged",
+    {
+        "IPv6": ("CidrIpv6", "::/0", {"ipv6Ranges": {"items": [{"cidrIpv6": "::/0"}]}}),
+        "group": ("DestinationSecurityGroupId", "sg-1", {"groups": {"items": [{"groupId": "sg-1"}]}}),
+        "list": ("DestinationPrefixListId", "pl-1", {"prefixListIds": {"items": [{"prefixListId": "pl-1"}]}}),
+    },
+)
+def test_added_rule_is_recognized_with_any_peer(name: str, peer: str, logged: dict[str, Any]) -> None:
+    change = Change(PORT.kind, ("SecurityGroupEgress", f"all:{peer}"), {"IpProtocol": "-1", name: peer})
+    request = {"ipPermissions": {"items": [{"ipProtocol": "-1", **logged}]}}
+    assert rate(change, "AuthorizeSecurityGroupEgress", request) is SAME
+
+
+def test_rule_can_be_at_the_top_of_a_request() -> None:
+    assert rate(PORT, OPEN, SSH | {"cidrIp": "0.0.0.0/0", "ipPermissions": {}}) is SAME
+
+
+def test_adding_a_rule_does_not_show_who_edited_its_description() -> None:
+    change = PORT._replace(expected=PORT.live | {"Description": "old"})
+    assert rate(change, OPEN, open_port(22)) is HIDDEN
 
 
 @table(

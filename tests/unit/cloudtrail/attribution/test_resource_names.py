@@ -35,6 +35,7 @@ RULE = make_resource("Events::Rule", "hourly")
 TOPIC = make_resource("SNS::Topic", arn("sns", "news"))
 PROXY = make_resource("RDS::DBProxy", "shop", {"DBProxyArn": arn("rds", "db-proxy:prx-01")})
 GROUP_RULE = make_resource("EC2::SecurityGroupIngress", "sg-01|tcp|5432|5432")
+RECORD = make_resource("Route53::RecordSet", "Z1|a.test|A")
 WIDER_PORTS = {"GroupId": "sg-01", "SecurityGroupRuleId": "sgr-01", "FromPort": 0, "ToPort": 65535}
 
 
@@ -49,6 +50,14 @@ WIDER_PORTS = {"GroupId": "sg-01", "SecurityGroupRuleId": "sgr-01", "FromPort": 
         ),
         "queue of another account": (QUEUE, {"queueUrl": QUEUE.physical_id.replace(OWN, OTHER)}, False),
         "role in another case": (ROLE, {"roleName": "WEB"}, True),
+        "role with a final dot": (ROLE, {"roleName": "web."}, False),
+        "final dot only in the request": (RECORD, {"hostedZoneId": "Z1", "set": ["a.test.", "A"]}, True),
+        "final dot only in the template": (
+            replace(RECORD, physical_id="Z1|a.test.|A"),
+            {"hostedZoneId": "Z1", "set": ["a.test", "A"]},
+            True,
+        ),
+        "subdomain": (RECORD, {"hostedZoneId": "Z1", "set": ["b.a.test.", "A"]}, False),
         "user of that name": (ROLE, {"userName": "web"}, False),
         "policy of that name": (ROLE, {"policyArn": f"arn:aws:iam::{OWN}:policy/web"}, False),
         "function by ARN": (FUNCTION, {"functionName": arn("lambda", "function:api:live")}, True),
