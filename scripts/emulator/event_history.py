@@ -76,8 +76,19 @@ class EditRecorder:
 
 
 def _remember_parameters(params: dict[str, Any], context: dict[str, Any], **_: Any) -> None:
-    logged = {name[0].lower() + name[1:]: value for name, value in params.items()}
+    logged = _to_camel_case(params, is_deep="IpPermissions" in params)
     # CloudTrail omits a function's variables (Lambda API reference, EnvironmentResponse).
     if "environment" in logged:
         logged["environment"] = {}
     context["logged_parameters"] = logged
+
+
+def _to_camel_case(value: Any, *, is_deep: bool) -> Any:
+    """Spell field names as CloudTrail does. Use `is_deep` only if no nested key is data, as a tag's is."""
+    if isinstance(value, list):
+        return [_to_camel_case(item, is_deep=is_deep) for item in value]
+    if not isinstance(value, dict):
+        return value
+    if is_deep:
+        value = {name: _to_camel_case(item, is_deep=True) for name, item in value.items()}
+    return {name[0].lower() + name[1:]: item for name, item in value.items()}
