@@ -79,6 +79,11 @@ REVOCATION = write("Bob", "11:40", DENY, inline="AWSRevokeOlderSessions")
             {},
             "Bob operation",
         ),
+        "kept by another session": (
+            [BOB | {"userIdentity": build_role_session("Eve", ACCOUNT, "other")}, EVE],
+            {},
+            "Eve operation",
+        ),
         "kept from an earlier finding": ([BOB], {"had_drifted": True}, "Bob operation"),
         "perhaps older than the first scan": ([BOB], {"since": ""}, "Bob operation"),
     },
