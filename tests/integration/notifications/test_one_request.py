@@ -56,12 +56,12 @@ def test_request_with_two_severities_is_one_edit(new_fleet: Shops) -> None:
     assert alert["text"].count("Jobs (AWS::SQS::Queue") == 2
     assert [finding["severity"]["level"] for finding in alert["findings"]] == ["high", "medium", "medium"]
     assert "but `accept` covers 2 findings of that edit" in alert["text"]
-    assert (
-        'revert of HIGH "MessageRetentionPeriod changed from 345600 to 60, and 1 more change"'
-        in alert["text"]
-    )
+    assert "HIGH  MessageRetentionPeriod changed from 345600 to 60, and 1 more change" in alert["text"]
+    assert "revert of 2 edits on Jobs" in alert["text"]
     assert f"driftwarden accept {edit} --reason" in alert["text"]
-    assert any(f" {edit} --" in step and "revert" in step for step in alert["nextSteps"])
+    assert any(
+        f" {edit} {ids['DelaySeconds']} --" in step and "revert" in step for step in alert["nextSteps"]
+    )
 
     log = b"".join(body for key, body in fleet.account.objects.items() if key.startswith("events/"))
     assert log.decode().count(f'"requestId":"{event_id}"') == 2
