@@ -207,6 +207,7 @@ def test_successful_scan_that_cannot_store_a_record_sets_off_its_alarm(
     deployment.stacks.redeploy(NAMES[0])
     deployment.run(1)
     deployment.stacks.account.fault = f"PutObject {folder}/"
+    deployment.stacks.redeploy(NAMES[0])  # An edit alone gets a partial scan, which does not write `latest/`.
     deployment.stacks.set_port(NAMES[0], "Admin")
     alerts, alarms = deployment.run(3)
     assert any(subject.startswith("HIGH [drift]") for subject in alerts)
