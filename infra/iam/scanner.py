@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
+from driftwarden.core.deployment_outputs import CHANGES_QUEUE_SUFFIX
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.notifications.sinks.sns import get_owner_topic_prefix
 from driftwarden.state.keys import ControlKeys, StateKeys
@@ -172,7 +173,7 @@ def get_alerts_queue_name(defaults: DeploymentDefaults) -> str:
 
 def get_changes_queue_name(defaults: DeploymentDefaults) -> str:
     """Return the fixed name of the change event queue."""
-    return f"{defaults.deployment}-changes"
+    return f"{defaults.deployment}{CHANGES_QUEUE_SUFFIX}"
 
 
 def get_queue_arn(name: str) -> str:

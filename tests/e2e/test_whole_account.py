@@ -131,6 +131,7 @@ def test_each_user_follows_their_guide_and_the_deployment_is_destroyed() -> None
         plan_id = respond_to_alert(gate, STACK, queue)
         doctor = run("doctor")
         assert (doctor.status, "has no subscriber" in doctor.out) == (0, False), doctor.output
+        assert "CloudTrail trail: " in doctor.out, "`watch_events` is on, so the trail must be checked"
 
         assert "is protected" in run("revert", "request", STACK, "--reason", "undo the edit").output
         check_digest(gate)

@@ -20,6 +20,8 @@ RESPONDER_OUTPUT: Final = "ResponderPolicyArn"
 
 SCANNER_ALIAS: Final = "driftwarden-manual"
 """The Lambda alias through which a scanner takes only the name of a stack."""
+CHANGES_QUEUE_SUFFIX: Final = "-changes"
+"""Follows the deployment's name in the name of the queue that exists only if `watch_events` is on."""
 
 
 def is_own_stack(description: str, outputs: Collection[str]) -> bool:

@@ -23,9 +23,9 @@ WATCHED_CUSTOM_TYPES: Final = frozenset(
 """The custom resources that `custom_resources.py` declares."""
 
 _KNOWN_CUSTOM_TYPES: Final = re.compile(
-    r"Custom::(?:AWSCDKCfnJson|AWSCDK-EKS-(?:Helm|Kubernetes)\w+|CDKBucketDeployment|CrossAccountZoneDelegation"
-    r"|CrossRegion\w+|DeleteExistingRecordSet|ECRAutoDeleteImages|S3AutoDeleteObjects|S3BucketNotifications"
-    r"|Trigger)"
+    r"Custom::(?:AWSCDKCfnJson\w*|AWSCDK-EKS-(?:Helm|Kubernetes)\w+|CDKBucketDeployment|CrossRegion\w+|Trigger"
+    r"|CrossAccountZoneDelegation|DeleteExistingRecordSet|(?:ECR|S3|Synthetics)AutoDelete\w+"
+    r"|S3BucketNotifications)"
 )
 """The CDK's handlers that change no setting of the resources they name, or one that a comparison expects."""
 

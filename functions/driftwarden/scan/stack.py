@@ -30,6 +30,7 @@ from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.skipped import is_skipped
+from driftwarden.scan.evaluate.custom_resources import CustomResources
 from driftwarden.scan.evaluate.evaluation import StackEvaluator, drop_repeated_elements
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.jobs import ProgressCallback, scan_resources
@@ -460,7 +461,7 @@ def _evaluate_stack(stack: _ComparedStack, settings: ScanSettings, usage: RuleUs
         # A failed cdkd update may have changed these properties, so list them as not compared.
         included = [exclude_unsettled(result, strict=settings.strict) for result in included]
     results = tuple(map(evaluator.evaluate, drop_repeated_elements(included, only)))
-    unread = [evaluator.evaluate(r) for r in _iter_unread(state) if only.includes(r.record.logical_id)]
+    unread = [evaluator.evaluate(r) for r in _iter_unread(scanner) if only.includes(r.record.logical_id)]
     ordered = sorted((*results, *unread), key=lambda result: result.record.logical_id)
     findings = tuple(finding for result in ordered for finding in result.findings)
 
@@ -521,16 +522,17 @@ def _has_outdated_values(stack: _ComparedStack) -> bool:
     return is_deploying and any(result.outdated_paths for result in stack.results)
 
 
-def _iter_unread(state: StackState) -> Iterable[ResourceScanResult]:
+def _iter_unread(scanner: ResourceScanner) -> Iterable[ResourceScanResult]:
     """Yield the results that need no read: invalid state entries and skipped types."""
-    for row in state.unreadable:
+    for row in scanner.state.unreadable:
         record = ResourceState(
             logical_id=row.logical_id, resource_type=row.resource_type, physical_id="", properties={}
         )
         yield build_uncompared_result(record, row.cause, row.reason)
-    for record in state.records.values():
+    custom_resources = CustomResources(scanner.context)
+    for record in scanner.state.records.values():
         if is_skipped(record.resource_type):
-            yield build_uncompared_result(record, Outcome.SKIPPED)
+            yield build_uncompared_result(record, Outcome.SKIPPED, custom_resources.explain_skip(record))
 
 
 def _is_unsettled(state: StackState, results: Sequence[ResourceScanResult], *, strict: bool) -> bool:

@@ -19,6 +19,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.model import ABSENT, NotComparedCause, Outcome
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackRef
+from driftwarden.resources.skipped import is_skipped
 from driftwarden.wording.description import Entry, FindingView, describe_suppression
 from driftwarden.wording.field_lines import describe_fields, format_lines
 from driftwarden.wording.sentence import summarize_finding
@@ -211,8 +212,14 @@ def summarize_gaps(resources: Iterable[ResourceResult]) -> str:
 
 
 def list_unsupported(resources: Iterable[ResourceResult]) -> list[str]:
-    """Return a line for each resource that cannot be read at all."""
-    return [f"{format_resource(r)}: {r.reason}" for r in resources if r.outcome is Outcome.NOT_SUPPORTED]
+    """Return a line for each resource that cannot be read at all, except for helper custom resources."""
+    return [f"{format_resource(r)}: {r.reason}" for r in resources if _is_unsupported(r)]
+
+
+def _is_unsupported(resource: ResourceResult) -> bool:
+    if resource.outcome is Outcome.SKIPPED and is_skipped(resource.resource_type):
+        return bool(resource.reason)  # A scan gives no reason for a helper.
+    return resource.outcome is Outcome.NOT_SUPPORTED
 
 
 def list_warnings(warnings: Iterable[str], resources: Iterable[ResourceResult]) -> list[str]:

@@ -119,6 +119,16 @@ def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> N
     assert (statuses.count("WARN"), set(statuses)) == (1, {"OK", "WARN"})
 
 
+def test_trail_is_checked_only_if_watch_events_is_on(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
+    deploy()
+    assert "CloudTrail trail" not in run("doctor").out
+
+    queue = f"https://sqs.{REGION}.amazonaws.com/{ACCOUNT}/Driftwarden-changes"
+    add_resource(monkeypatch, "AWS::SQS::Queue", queue)
+    result = run("doctor")
+    assert (result.status, "WARN  CloudTrail trail: No trail logs" in result.out) == (0, True)
+
+
 def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
     deploy()
     store_scan(ref=StackRef("Shop~Child", REGION, SourceKind.CDKD))

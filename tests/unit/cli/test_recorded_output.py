@@ -18,7 +18,7 @@ def test_text_is_redacted_and_not_printed(
     out = RecordedOutput(redactor)
     with out.show_progress("reading"):
         out.print_line("line Vb27kQe90sLm4431")
-        out.defer_note("note Vb27kQe90sLm4431")
+        out.defer_note(lambda: "note Vb27kQe90sLm4431")
         for _ in range(2):
             out.warn("Failed.", "Cause: Vb27kQe90sLm4431")
     assert out.warnings == ["Failed. Cause: ***"]

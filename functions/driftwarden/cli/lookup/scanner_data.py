@@ -9,6 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
+from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
@@ -16,6 +17,7 @@ from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, Author
 from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.errors import ConfigurationError, PublishError
+from driftwarden.core.formatting.names import format_s3_uri, join_names
 from driftwarden.core.model import StackState
 from driftwarden.core.stacks import SourceKind, StackId, StackRef
 from driftwarden.deployment.watched import WatchedStacks
@@ -27,6 +29,8 @@ from driftwarden.scan.snapshots.reader import NOT_CHECKED, SnapshotReader
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.organization import load_members
 from driftwarden.storage.s3 import ReportBucket
+
+_MAX_NAMED_STACKS: Final = 10
 
 
 def require_reports_bucket(session: CommandSession) -> ReportBucket:
@@ -49,7 +53,7 @@ def find_reports_bucket(session: CommandSession) -> ReportBucket | None:
     try:
         if found := session.deployment.find_optional():
             return found.reports
-        session.out.defer_note(f"No Driftwarden deployment was found. {NOT_CHECKED}")
+        session.out.defer_note(lambda: f"No Driftwarden deployment was found. {NOT_CHECKED}")
     except ConfigurationError as error:
         session.out.warn(
             f"the snapshots and earlier findings of scheduled scans could not be located. {NOT_CHECKED}",
@@ -112,10 +116,27 @@ def add_scanner_data(
     if bucket is None:
         return settings
     open_events = partial(open_event_history, bucket)
+    missing: set[str] = set()
+    session.out.defer_note(partial(_describe_missing_snapshots, session, bucket, missing))
     reader = SnapshotReader(
-        bucket=bucket, warn=session.out.warn, key_clients=bucket.clients, open_events=open_events
+        bucket=bucket,
+        warn=session.out.warn,
+        on_missing=missing.add,
+        key_clients=bucket.clients,
+        open_events=open_events,
     )
     return replace(settings, compare_snapshot=reader.compare, list_members=partial(load_members, bucket))
+
+
+def _describe_missing_snapshots(session: CommandSession, bucket: ReportBucket, stacks: set[str]) -> str:
+    """Return one note for all stacks without a snapshot, or "" if each stack has a snapshot."""
+    if not stacks:
+        return ""
+    limit = None if session.options.verbose else _MAX_NAMED_STACKS
+    return (
+        f"There is no snapshot of {join_names(sorted(stacks), limit)} in {format_s3_uri(bucket.name)}, "
+        f"or you may not read it. Only scheduled scans save snapshots. {NOT_CHECKED}"
+    )
 
 
 def _add_authors(

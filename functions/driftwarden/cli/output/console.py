@@ -79,7 +79,7 @@ class ConsoleOutput:
         self._printed: set[str] = set()
         if printed is not None:
             self._printed = printed
-        self._deferred_notes: list[str] = []
+        self._deferred_notes: list[Callable[[], str]] = []
         self._finished_stacks: set[StackRef] = set()
         self._has_printed_stack = False
 
@@ -93,15 +93,19 @@ class ConsoleOutput:
             self._printed.add(text)
             self._print(self._stderr, StyledLine(text, "dim"))
 
-    def defer_note(self, text: str) -> None:
-        """Keep a note for `print_deferred_notes`, so that the results come first."""
-        self._deferred_notes.append(text)
+    def defer_note(self, describe: Callable[[], str]) -> None:
+        """Keep a note for `print_deferred_notes`, so that the results come first.
+
+        `describe` is called then, so it can sum up all stacks. It returns "" if there is nothing to say.
+        """
+        self._deferred_notes.append(describe)
 
     def print_deferred_notes(self) -> None:
         """Print the deferred notes. Both streams may go to one log, so the results are flushed first."""
-        for text in self._deferred_notes:
-            self._text_console.file.flush()
-            self.print_note(text)
+        for describe in self._deferred_notes:
+            if text := describe():
+                self._text_console.file.flush()
+                self.print_note(text)
 
     def warn(self, *lines: str) -> None:
         """Print a warning to stderr, without the lines that an earlier warning had."""

@@ -3,6 +3,9 @@
 If a custom resource has a bucket's name in its properties, it is a possible author of changes to that bucket,
 its target. It is not named if we know its API calls, as for the CDK's `AwsCustomResource`, and they cannot
 explain a difference.
+
+A custom resource can also manage infrastructure of its own, such as the CDK's EKS cluster. No scan compares
+that, so reports name it. They do not name a helper, such as the custom resource that empties a bucket.
 """
 
 from __future__ import annotations
@@ -14,13 +17,15 @@ from typing import Final
 
 from driftwarden.compare.differ.sibling_values import list_owning_siblings, list_shared_lists
 from driftwarden.compare.owners.sdk_values import updates_resource
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ResourceState
 from driftwarden.properties.rules.context import ComparisonContext
-from driftwarden.resources.skipped import has_unknown_effects
-from driftwarden.resources.spec.sdk_calls import list_sdk_calls
+from driftwarden.resources.skipped import has_unknown_effects, should_read
+from driftwarden.resources.spec.sdk_calls import SdkCall, list_sdk_calls
 from driftwarden.scan.evaluate.mentions import StackNames, list_names
 
 _READ_OPERATION: Final = re.compile(r"(?:admin|batch)?(?:get|list|describe|head)")
+_UNWATCHED: Final = "this is a custom resource, so edits of what it manages are not found"
 
 
 class CustomResources:
@@ -46,6 +51,28 @@ class CustomResources:
             f"custom resource {', '.join(names)} refers to {record.logical_id} and may have made this change"
         )
 
+    def explain_skip(self, custom: ResourceState) -> str:
+        """Return the reason to name a custom resource as not compared, or "" if it is only a helper.
+
+        An `AwsCustomResource` is a helper if each call only reads, or addresses a resource that scans read.
+        """
+        if not has_unknown_effects(custom.resource_type):
+            return ""
+        calls = self._calls_by_resource.get(custom.logical_id)
+        if calls and all(map(self._is_helper_call, calls)):
+            return ""
+        return _UNWATCHED
+
+    def _is_helper_call(self, call: SdkCall) -> bool:
+        if _READ_OPERATION.match(call.operation):
+            return True
+        records = (record for record in self._context.siblings.values() if should_read(record.resource_type))
+        return any(updates_resource(call, record, self._context.region) for record in records)
+
+    @cached_property
+    def _calls_by_resource(self) -> dict[str, list[SdkCall]]:
+        return group_by(list_sdk_calls(self._context), lambda call: call.record.logical_id)
+
     @cached_property
     def _authors_by_target(self) -> dict[str, dict[str, ResourceState]]:
         context = self._context
@@ -61,7 +88,7 @@ class CustomResources:
     def _has_known_effects(self, author: ResourceState, record: ResourceState) -> bool:
         """Return whether `author` only makes API calls that read, or that the comparison accounts for."""
         context = self._context
-        calls = [call for call in list_sdk_calls(context) if call.record.logical_id == author.logical_id]
+        calls = self._calls_by_resource.get(author.logical_id)
         if not calls:
             return False
         if all(

@@ -64,6 +64,8 @@ class SnapshotReader:
     Attributes:
         warn: Called with a message if a snapshot or its key is unavailable. `NOT_CHECKED` is a message of its
             own, so that a command can print it once for all stacks.
+        on_missing: Called instead of `warn`, with the stack's name, if its snapshot does not exist or may not
+            be read. That is normal for a stack that no scanner watches.
         key_clients: Clients for decrypting the HMAC key.
         open_events: Opens CloudTrail's event history, which shows whether a stack update or someone else
             changed an undeclared value. Without it, such a change counts as drift.
@@ -71,6 +73,7 @@ class SnapshotReader:
 
     bucket: ReportBucket
     warn: Callable[[str], None]
+    on_missing: Callable[[str], None] | None = None
     key_clients: Clients
     open_events: Callable[[Clients], EventHistory] | None = None
     _parsed: _ParsedObjects = field(default_factory=_ParsedObjects, init=False, repr=False)
@@ -123,8 +126,11 @@ class SnapshotReader:
 
         if snapshot is None:
             results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)
-            self.warn(f"there is no snapshot of stack {name} to compare with: {uri} {problem}.")
-            self.warn(NOT_CHECKED)
+            if body is None and self.on_missing:
+                self.on_missing(name)
+            else:
+                self.warn(f"there is no snapshot of stack {name} to compare with: {uri} {problem}.")
+                self.warn(NOT_CHECKED)
         else:
             events = None
             if self.open_events:

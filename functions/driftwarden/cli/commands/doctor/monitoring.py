@@ -10,11 +10,13 @@ from typing import Final
 
 from driftwarden.aws.error_codes import format_aws_error
 from driftwarden.cli.commands.doctor.check import Check, catch_errors
+from driftwarden.cli.commands.doctor.trail import check_trail
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.deployment_outputs import (
     ALARMS_OUTPUT,
     ALERTS_OUTPUT,
     APPROVALS_OUTPUT,
+    CHANGES_QUEUE_SUFFIX,
     CHAT_OUTPUT,
     URGENT_OUTPUT,
 )
@@ -39,7 +41,7 @@ _LABEL_BY_OUTPUT: Final = {
 
 
 def check_monitoring(deployment: Deployment) -> Iterator[Check]:
-    """Check the schedules, the functions' concurrency, the alarms and the subscriptions."""
+    """Check the schedules, the functions' concurrency, the alarms, the subscriptions and the trail."""
     resources = deployment.list_resources()
     yield from catch_errors("schedules", _check_schedules(deployment))
     yield from catch_errors("concurrency", _check_concurrency(deployment, resources["AWS::Lambda::Function"]))
@@ -47,6 +49,8 @@ def check_monitoring(deployment: Deployment) -> Iterator[Check]:
     topics = resources["AWS::SNS::Topic"]
     declared = len(resources["AWS::SNS::Subscription"])
     yield from catch_errors("subscriptions", _check_subscriptions(deployment, topics, declared))
+    if any(queue.endswith(CHANGES_QUEUE_SUFFIX) for queue in resources["AWS::SQS::Queue"]):
+        yield check_trail(deployment.clients)
 
 
 def label_own_topics(deployment: Deployment, topics: Sequence[str]) -> dict[str, str]:
