@@ -5,16 +5,17 @@ Only the finding histories that may have something to send are loaded. Each stac
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from coordinate_fleet.sender import FleetSender
-from driftwarden.core.formatting.timestamps import has_elapsed
+from driftwarden.core.formatting.timestamps import has_elapsed, is_before
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.health.outage import list_outage_stacks
+from driftwarden.findings.model.history import StackDeletion
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.inventory import StackInventory
@@ -75,7 +76,7 @@ def send_run_alerts(
         run_started=inventory.listed_at,
         initial_stacks=parse_stack_paths(state.content.initial_stacks) & stacks,
         watched_stacks={stack for stack in stacks - destroyed if not stack.ref.is_placeholder},
-        short_lived=_find_short_lived(inventory, destroyed, now),
+        short_lived=_find_short_lived(inventory, sender.stacks.deletions, now),
     )
     if is_manual:
         situation = replace(situation, manual_stacks=stacks)
@@ -107,13 +108,19 @@ def _select_postponed(rows: Sequence[StackRow], due: Collection[StackId], run_id
 
 
 def _find_short_lived(
-    inventory: StackInventory, destroyed: Collection[StackId], now: datetime
+    inventory: StackInventory, deletions: Mapping[StackId, StackDeletion], now: datetime
 ) -> set[StackId]:
-    """Return the deleted stacks that appeared less than a week ago."""
-    deleted = [member for member in inventory.members if member.stack_id in destroyed]
+    """Return the stacks whose last deletion was that of a stack which appeared less than a week ago."""
     short_lived = set()
-    for member in (*deleted, *inventory.destroyed):
-        if member.appeared_at and not has_elapsed(member.appeared_at, now, _SHORT_LIFE):
+    for member in (*inventory.members, *inventory.destroyed):
+        deletion = deletions.get(member.stack_id)
+        if deletion is None:
+            continue
+        times = [deletion.appeared_at]
+        # If the stack was missing for a run and has returned, the member's time is that of the new stack.
+        if not (deletion.returned_at and is_before(deletion.intact_at, member.appeared_at)):
+            times.append(member.appeared_at)
+        if any(time and not has_elapsed(time, now, _SHORT_LIFE) for time in times):
             short_lived.add(member.stack_id)
     return short_lived
 

@@ -161,10 +161,10 @@ class _ScanPlanner:
 
 
 def _plan_last_scan(member: FleetMember, history: FindingHistory | None) -> DueScan | None:
-    """Return the scan that announces a stack's deletion, unless that was sent or it was never scanned."""
+    """Return the scan that announces a stack's deletion, or looks up its author. None if that is done."""
     if history is not None:
         is_announced = bool(history.destroyed_at) and not has_due_updates(history)
-        if is_announced or not history.updated_at:
+        if (is_announced and not history.awaits_deleter) or not history.updated_at:
             return None
     return DueScan(member, is_destroyed=True)
 

@@ -20,7 +20,9 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.health.outage import OutageTracker, StackHealth, list_outage_stacks
 from driftwarden.findings.model.facts import Facts
+from driftwarden.findings.model.history import StackDeletion
 from driftwarden.findings.model.sent import Incident
+from driftwarden.findings.notices.deletion import get_last_deletion
 from driftwarden.findings.notices.rules import RuleFileFacts
 from driftwarden.findings.storage.store import StoredFacts, load_history, locate_facts
 from driftwarden.fleet.discovery.alert_state import AlertState
@@ -199,6 +201,7 @@ class StackUpdateLoader:
         health: The faults of those whose history can show that a finding or a fault has ended. A stack
             that has left the fleet has none.
         incidents: The pager's incidents that a history keeps, because the fleet could not save them.
+        deletions: The last deletion of each stack that was ever deleted.
     """
 
     def __init__(
@@ -222,6 +225,7 @@ class StackUpdateLoader:
         self.unreadable: set[StackId] = set()
         self.health: dict[StackId, StackHealth] = {}
         self.incidents: dict[StackId, dict[str, Incident]] = {}
+        self.deletions: dict[StackId, StackDeletion] = {}
 
     def _find_owner(self, stack: StackId, owner: str) -> str:
         """Return whose topic gets the alerts of a stack with this stored owner; "" for the shared one."""
@@ -260,6 +264,8 @@ class StackUpdateLoader:
             self.health[stack] = StackHealth.from_history(history, owner)
         if history.sent.incidents:
             self.incidents[stack] = history.sent.incidents
+        if deletion := get_last_deletion(history):
+            self.deletions[stack] = deletion
         # A stack that has left the fleet is in no reminder, and keeps no incident open.
         return [
             update for update in updates if update.change != "unchanged" or stack in self._owners_in_fleet

@@ -47,7 +47,7 @@ class Comparison:
 
     document: ScanReport
     owner: str | None
-    inputs: ScanInputs | None = None
+    inputs: ScanInputs = field(default_factory=ScanInputs)
     author_finder: AuthorFinder | None = None
     rules: RecordedRules = RecordedRules()  # noqa: RUF009 - immutable
     nested_stacks: tuple[StackRef, ...] = ()

@@ -15,6 +15,7 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients, get_default_clients
 from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.attribution.stack_deleter import find_deleter
 from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import NestedStateNotFound, PublishError, StateError, StateNotFound
 from driftwarden.core.findings import NO_FINDINGS_POLICY, StackReport
@@ -63,6 +64,7 @@ class _LoadedStack:
     """
 
     clients: Clients
+    event_history: EventHistory
     store: StackSource
     state: Future[StackState | None]
     rule_file: Future[RuleFile]
@@ -92,7 +94,7 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore) -> Comparison:
 
         return compare_unmanaged(context, deadline)
 
-    loaded = _load_stack(context)
+    loaded = _load_stack(context, deadline)
     index_notices: list[Notice] = []
     index_errors: dict[Storage, str] = {}
 
@@ -104,12 +106,20 @@ def run_scan(context: ScanContext, snapshots: SnapshotStore) -> Comparison:
             logger.warning("%s", error)
             index_errors[INDEX] = str(error)
 
-    # A comparison that fails still has its nested stacks and notices.
+    # A comparison that fails still has its nested stacks and notices. It also fails if a listed stack was
+    # deleted, so it needs the lookup of who did that.
     compare = partial(_compare_resources, context, loaded, snapshots, deadline, save_index)
     comparison = _catch_failure(context, compare)
     document = comparison.document.add_notices(index_notices)
     errors = {**comparison.storage_errors, **index_errors}
-    return replace(comparison, document=document, nested_stacks=loaded.nested_stacks, storage_errors=errors)
+    look_up = partial(find_deleter, loaded.event_history, context.event.ref, redactor.sanitize_text)
+    return replace(
+        comparison,
+        document=document,
+        inputs=replace(comparison.inputs, find_deleter=look_up),
+        nested_stacks=loaded.nested_stacks,
+        storage_errors=errors,
+    )
 
 
 def _catch_failure(context: ScanContext, compare: Callable[[], Comparison]) -> Comparison:
@@ -122,7 +132,7 @@ def _catch_failure(context: ScanContext, compare: Callable[[], Comparison]) -> C
         return describe_failure(context, error)
 
 
-def _load_stack(context: ScanContext) -> _LoadedStack:
+def _load_stack(context: ScanContext, deadline: float) -> _LoadedStack:
     event = context.event
     clients = create_scan_clients(event)
     store = _open_store(context, clients)
@@ -138,6 +148,7 @@ def _load_stack(context: ScanContext) -> _LoadedStack:
             nested = find_nested_stacks(store, event.ref)
     return _LoadedStack(
         clients=clients,
+        event_history=open_event_history(context, clients, deadline),
         store=store,
         state=state,
         rule_file=rule_file,
@@ -160,13 +171,13 @@ def _compare_resources(
     if state is None and (event.is_event_scan or event.services):
         raise ScanSkipped(reason="the stack no longer exists, and its next scheduled scan will report that")
     if state is None:
-        return _describe_destroyed(context, snapshots, store, clients)
+        return _describe_destroyed(context, snapshots, store, loaded.event_history)
 
     # 1. Choose the resources to read, and how to compare them.
     selector = select_resources(event, state)
     rule_file = loaded.rule_file.result()
     usage = RuleUsage()
-    event_history = open_event_history(context, clients, deadline)
+    event_history = loaded.event_history
     authors = AuthorCache(partial(_create_author_finder, event, event_history, snapshots))
     settings = ScanSettings(
         undeclared=event.undeclared,
@@ -286,7 +297,7 @@ def _load_state(store: StackSource, event: ScanEvent) -> StackState | None:
 
 
 def _describe_destroyed(
-    context: ScanContext, snapshots: SnapshotStore, store: StackSource, clients: Clients
+    context: ScanContext, snapshots: SnapshotStore, store: StackSource, event_history: EventHistory
 ) -> Comparison:
     """Return the scan of an empty stack, which closes its findings in the history and in every sink."""
     event = context.event
@@ -297,7 +308,6 @@ def _describe_destroyed(
         warnings=("The stack was destroyed: its state no longer exists.",),
         policy=NO_FINDINGS_POLICY,
     )
-    event_history = EventHistory(clients)
     return Comparison(
         document=build_report(context, report).model_copy(update={"destroyed": True}),
         owner=get_owner(context, None),

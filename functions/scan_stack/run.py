@@ -103,7 +103,7 @@ def _finish_scan(
         seconds = (datetime.now(UTC) - context.metadata.started).total_seconds()
         emit_scan_metrics(document, seconds, context.environment.metrics)
     nested = list_nested_stacks(context, comparison.nested_stacks, stored)
-    if document.destroyed and not (stored.errors or alerts.errors):
+    if document.destroyed and not (stored.errors or alerts.errors or stored.history.content.awaits_deleter):
         forget_nested_stack(context)
     return build_outcome(stored, alerts, nested)
 

@@ -46,6 +46,7 @@ AUTHOR_TIME_LIMIT: Final = timedelta(minutes=10)
 """A fleet's scan that has waited this long for other scans postpones its long lookups of authors."""
 _SHORT_LOOKUP_PAGES: Final = 3
 """What such a scan may still read, if no window has a second page. That is enough in a quiet account."""
+_POSTPONED: Final = "CloudTrail lookup was postponed to a later scan"
 EVENT_RETENTION: Final = timedelta(days=90)
 
 
@@ -103,7 +104,7 @@ class EventHistory:
         self._pages = 0
 
     def iter_records(
-        self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = ""
+        self, region: str, window: Window, max_pages: int = MAX_PAGES, name: str = "", operation: str = ""
     ) -> Iterator[TrailRecord]:
         """Yield the calls that a region logged as writes in a window, newest first.
 
@@ -112,12 +113,15 @@ class EventHistory:
             window: The time to search, of which CloudTrail keeps at most 90 days.
             max_pages: The budget, which includes the pages that were read before.
             name: Search only for this resource. CloudTrail indexes only some events by resource.
+            operation: Search only for this operation, such as `DeleteStack`.
 
         Raises:
             EventHistoryError: This or an earlier request failed, or the budget was exceeded.
         """
         if name:
             attribute = {"AttributeKey": "ResourceName", "AttributeValue": name}
+        elif operation:
+            attribute = {"AttributeKey": "EventName", "AttributeValue": operation}
         else:
             attribute = {"AttributeKey": "ReadOnly", "AttributeValue": "false"}
         start, end = window
@@ -186,6 +190,35 @@ class EventHistory:
         selections = (self._cache.regions[event_region].select(window, only) for event_region in regions)
         return list(chain.from_iterable(selections)), is_complete
 
+    def find_first_call(
+        self, operation: str, region: str, window: Window, matches: Callable[[TrailRecord], bool]
+    ) -> TrailRecord | None:
+        """Return the oldest successful call of an operation in a window that `matches`, or None.
+
+        All calls of the operation are cached, so the scans of 200 deleted stacks share a few requests.
+
+        Raises:
+            EventHistoryError: A request failed, the budget was exceeded, or the lookup was postponed.
+        """
+        cached = self._cache.regions[f"{region} {operation}"]
+
+        def find_cached() -> TrailRecord | None:
+            calls = filter(matches, cached.select(window, None))
+            return min(calls, key=lambda call: get_field(call, "eventTime"), default=None)
+
+        first = find_cached()
+        if first and not subtract_windows((window[0], get_field(first, "eventTime")), cached.read_windows):
+            return first
+        for part in subtract_windows(window, cached.settled_windows):
+            if self._postpones_lookups:
+                raise LookupPostponedError(_POSTPONED)
+            started = format_timestamp(datetime.now(UTC))
+            for trail_record in self.iter_records(region, part, operation=operation):
+                if trail_record.get("eventName") == operation and is_configuration_change(trail_record):
+                    cached.add(trail_record)
+            cached.add_window(part, started)
+        return find_cached()
+
     def _list_skipped_windows(self, region: str, source: str, *, skips_latest: bool) -> list[Window]:
         cached = self._cache.regions[region]
         skipped = self._read_windows[region] + cached.settled_windows
@@ -201,7 +234,7 @@ class EventHistory:
         may_read = not self.has_postponed and self._short_lookup_pages <= _SHORT_LOOKUP_PAGES
         if not (may_read and self._read_window(region, window, self._pages + 1)):
             self.has_postponed = True
-            raise LookupPostponedError("CloudTrail lookup was postponed to a later scan")
+            raise LookupPostponedError(_POSTPONED)
 
     def _search_by_name(self, region: str, window: Window, names: Iterable[str]) -> None:
         """Read one page for each resource name, beyond the budget."""

@@ -56,7 +56,7 @@ def is_scan_due(history: FindingHistory, revision: str, now: datetime) -> bool:
         return True
     if history.recheck_at and history.recheck_at <= now:
         return True
-    if history.failed_storage or has_postponed_lookup(history):
+    if history.failed_storage or history.awaits_deleter or has_postponed_lookup(history):
         return True
     if any(not problem.ended_at for problem in history.problems):
         return True

@@ -23,7 +23,8 @@ from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 class EditState(StrEnum):
     """The state of an edit according to its last log events.
 
-    `ENDED` means that its finding closed without being accepted, ignored or reverted.
+    `ENDED` means that its finding closed without being accepted, ignored or reverted. `DELETED` is the state
+    of a timeline about the deletion of a whole stack.
     """
 
     OPEN = "open"
@@ -31,10 +32,11 @@ class EditState(StrEnum):
     IGNORED = "ignored"
     REVERTED = "reverted"
     ENDED = "ended"
+    DELETED = "deleted"
 
     @property
     def is_over(self) -> bool:
-        return self in (EditState.REVERTED, EditState.ENDED)
+        return self in (EditState.REVERTED, EditState.ENDED, EditState.DELETED)
 
 
 _LIVE_STATES: Final = {
@@ -91,6 +93,9 @@ class EditTimeline:
             if self._suppresses_new_value(event):  # Its actor suppressed the value, and did not set it.
                 self.values.append(event.model_copy(update={"actor": "", "reason": ""}))
             self._set_state(_LIVE_STATES[event.event], event)
+        elif event.is_stack_deletion:
+            self.values = [event]
+            self.state = EditState.DELETED
         elif event.is_closure:
             self._close(event)
         elif event.event is EventType.ATTRIBUTED:
@@ -102,6 +107,8 @@ class EditTimeline:
 
     def is_followed_by(self, event: FindingEvent) -> bool:
         """Return whether this edit is over, and a later event of its finding starts a new edit's timeline."""
+        if event.event is EventType.DELETED:
+            return bool(self.events)
         if not (self.state.is_over and self.closed):
             return False
         # The gate scans the stack itself, so it can find an edit before a scanner does.

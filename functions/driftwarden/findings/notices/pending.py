@@ -20,7 +20,6 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
-from driftwarden.findings.notices.retained import describe_retained
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.reports.document import Notice, ScanReport
 from driftwarden.wording.description import describe_suppression
@@ -28,10 +27,6 @@ from driftwarden.wording.display import format_difference, format_location
 
 _MAX_PENDING: Final = 1_000
 _LASTING_KINDS: Final = frozenset({"findingHidden", "corruptObject", "outdatedObject"})
-_DESTROYED: Final = Notice(
-    kind="stackDestroyed", message="The stack no longer exists, so its resources are not scanned."
-)
-_RECREATED: Final = Notice(kind=_DESTROYED.kind, message="The stack was deleted, and now exists again.")
 
 
 def track_notices(before: FindingHistory, history: FindingHistory, scan: IndexedScan) -> FindingHistory:
@@ -43,24 +38,9 @@ def track_notices(before: FindingHistory, history: FindingHistory, scan: Indexed
 
 
 def _list_pending(before: FindingHistory, after: FindingHistory, reported: list[Notice]) -> list[Notice]:
-    """List the notices to send, most severe first: those already queued, and the scan's new notices.
-
-    A notice is added if the stack has just been deleted. If that notice is still unsent when the stack exists
-    again, it is reworded to say so.
-    """
-    pending = []
-    for notice in after.pending_notices:
-        if notice.kind == _DESTROYED.kind and not after.destroyed_at:
-            pending.append(_RECREATED)
-        else:
-            pending.append(notice)
-
+    """List the notices to send, most severe first: those already queued, and the scan's new notices."""
     announced = _collect_announced(before, after)
-    pending.extend(notice for notice in reported if _identify(notice) not in announced)
-    existed_before = bool(before.updated_at) and not before.destroyed_at
-    if existed_before and after.destroyed_at:
-        message = f"{_DESTROYED.message} {describe_retained(after)}".rstrip()
-        pending.append(Notice(kind=_DESTROYED.kind, message=message))
+    pending = [*after.pending_notices, *(notice for notice in reported if _identify(notice) not in announced)]
     return sorted(dict.fromkeys(pending), key=lambda notice: notice.severity.rank)[:_MAX_PENDING]
 
 

@@ -5,7 +5,7 @@ names the bucket, and the fleet's next run can go on to scan it as an unmanaged 
 """
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from driftwarden.core.formatting.names import join_names
@@ -48,15 +48,15 @@ def track_retained(history: FindingHistory, scan: IndexedScan) -> FindingHistory
     return history.model_copy(update={"retained": retained})
 
 
-def describe_retained(history: FindingHistory) -> str:
+def describe_retained(history: FindingHistory, deleted_at: datetime) -> str:
     """Return a sentence that names the resources kept by `DeletionPolicy` when the stack was deleted.
 
-    The result is "" if there are none.
+    `deleted_at` is when a scan found the deletion. The result is "" if there are no such resources.
     """
     names = [
         f"{resource.logical_id} ({resource.physical_id})"
         for resource in history.retained
-        if resource.has_policy and resource.left_at == history.destroyed_at
+        if resource.has_policy and resource.left_at == deleted_at
     ]
     if not names:
         return ""

@@ -29,6 +29,7 @@ from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.unconfirmed import UnconfirmedRevert
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.findings.model.finding import COVERAGE_GAP_ID, SCAN_FAILURE_ID, ProvedClosure, TrackedFinding
+from driftwarden.findings.model.history import StackDeletion
 from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.reports.document import ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
@@ -50,6 +51,7 @@ class ScanInputs:
         services: The scan's start, by each `eventSource` whose resources it read. Empty for an event scan.
         proved_closures: Why findings of the history close, by key, where the scan has a proof.
         is_deleted: Asks AWS whether the resource of a finding is gone, after it left the stack.
+        find_deleter: Returns a deletion of the stack with what CloudTrail shows about its author.
     """
 
     records: Mapping[str, ResourceState] = field(default_factory=dict, repr=False)
@@ -66,6 +68,7 @@ class ScanInputs:
     redactor: Redactor = field(default_factory=Redactor)
     proved_closures: Mapping[str, ProvedClosure] = field(default_factory=dict)
     is_deleted: Callable[[TrackedFinding], bool] = lambda _: False
+    find_deleter: Callable[[StackDeletion], StackDeletion] = lambda deletion: deletion
 
 
 class IndexedScan:

@@ -43,6 +43,8 @@ _CATEGORY_NAMES: Final = {
     SCAN_FAILURE_ID: "Failed scan",
     COVERAGE_GAP_ID: "Incomplete scan",
     "stackDestroyed": "Deletion",
+    "stackRecreated": "Deletion and re-creation",
+    "deleterFound": "Author of a deletion",
     "stackFailed": "Failed stack",
     "corruptObject": "Corrupt S3 object",
     "outdatedObject": "Outdated S3 object",
@@ -120,6 +122,10 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
     scan = outline.single_stack_scan
     if scan and (scan.report.destroyed or scan.report.error):
         return _describe_unscanned_stack(scan.report, get_severity(outline))
+    # The stack's other news is in the body, but only a critical finding outranks the loss of its data.
+    is_recreated = any(update.cause.category == "stackRecreated" for update in outline.updates)
+    if is_recreated and not (outline.leading_update and outline.leading_update.cause.is_critical):
+        return Headline("was deleted and created again")
     counts = _count_by_label(outline)
     if outline.leading_update:
         return _describe_leading(

@@ -13,6 +13,7 @@ from itertools import groupby
 from typing import Final
 
 from driftwarden.core.formatting.names import format_count, join_names
+from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.truncate import shorten_middle
 from driftwarden.core.grouping import group_by
 from driftwarden.core.severity import SeverityLevel
@@ -25,7 +26,7 @@ from driftwarden.notifications.alert.text_entries import (
     format_message,
     list_blocks,
 )
-from driftwarden.wording.description import describe_level
+from driftwarden.wording.description import describe_level, describe_principal
 from driftwarden.wording.display import format_levels
 from driftwarden.wording.paragraphs import Paragraph, format_paragraphs, join_sections
 
@@ -111,6 +112,9 @@ def _format_heading(cause: AlertCause) -> str:
     if cause.other_accounts:
         accounts = join_names(cause.other_accounts, total=cause.other_account_count)
         text += f". Other AWS accounts in the live values: {accounts}"
+    if cause.authors and cause.stack_count > 1:
+        names = [escape_controls(describe_principal(name)) for name in cause.authors]
+        text += f". CloudTrail shows deletions by {join_names(names, total=cause.author_count)}"
     return f"{text}."
 
 

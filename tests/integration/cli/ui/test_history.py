@@ -18,6 +18,7 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue
+from tests.support.scan.cloudtrail_records import build_record
 from tests.support.ui.browser import Browser, Page
 from tests.support.ui.deployment import MemoryDeployment
 
@@ -401,3 +402,16 @@ def test_write_of_another_author_is_not_shown_for_an_event(shop: MemoryDeploymen
     page = search("by:eve")
     assert list_stacks(page) == ["Shop"]
     assert "CloudTrail has the write" not in page.text
+
+
+def test_deleted_stack_is_found_by_who_deleted_it(empty: MemoryDeployment) -> None:
+    empty.watch("Vault", Inbox=build_queue("receipts"))
+    empty.scan("Vault")
+    record = build_record("cloudformation", "DeleteStack", {"stackName": "Vault"})
+    empty.fleet.log_write(record | {"userIdentity": {"type": "IAMUser", "userName": "mal"}})
+    del empty.account.api.stacks["Vault"]
+    empty.scan("Vault")
+    page = search("by:mal")
+    assert list_stacks(page) == ["Vault"]
+    assert page.read("summary .author") == "Deleted by mal"
+    assert "0 edits and 1 deleted stack found" in page.text

@@ -20,7 +20,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import identify_value
 from driftwarden.findings.notices.pending import iter_suppression_notices, track_notices
 from driftwarden.findings.notices.reverts import check_reverts
-from driftwarden.reports.document import Notice, ScanReport
+from driftwarden.reports.document import ScanReport
 from tests.support.findings.scans import (
     DEPLOYING,
     FAILED,
@@ -39,7 +39,6 @@ from tests.support.notifications.builders import (
     HIGH,
     LOW,
     NOTICE,
-    NOW,
     ago,
     change_finding,
     make_finding,
@@ -126,29 +125,6 @@ def test_hidden_value_is_announced_once(before: Any, after: Any, count: int) -> 
 def test_notice_stays_active_until_it_is_checked(scan: ScanReport, is_active: bool) -> None:
     history = make_history(active_notices=[HIDDEN_NOTICE])
     assert bool(track_notices(history, history, make_evidence(scan)).active_notices) is is_active
-
-
-DESTROYED = Notice(kind="stackDestroyed", message="Gone.")
-
-
-@table(
-    "before, after, words",
-    {
-        "destroyed": ({"updated_at": EARLIER}, {"destroyed_at": NOW}, ["no longer exists"]),
-        "never seen": ({}, {"destroyed_at": NOW}, []),
-        "unsent": (
-            {"updated_at": EARLIER, "destroyed_at": EARLIER},
-            {"destroyed_at": EARLIER, "pending_notices": [DESTROYED]},
-            ["Gone"],
-        ),
-        "recreated": ({}, {"pending_notices": [DESTROYED, NOTICE]}, ["exists again", "Less is compared"]),
-    },
-)
-def test_destroyed_stack(before: Any, after: Any, words: list[str]) -> None:
-    notices = track_notices(
-        make_history(**before), make_history(**after), make_evidence(CLEAN)
-    ).pending_notices
-    assert all(word in notice.message for word, notice in zip(words, notices, strict=True))
 
 
 REVERT = UnconfirmedRevert(
