@@ -32,7 +32,11 @@ def find(arn: str) -> ScanReport:
         "cdkd": (SCANNED, GONE.model_copy(update={"source": SourceKind.CDKD}), ["a cdkd state file"]),
         "never seen": ({"updated_at": None}, GONE, []),
         "unsent": (UNSENT, GONE, ["Gone", "Less is compared"]),
-        "unsent, and the scan fails": (UNSENT, FAILED, ["Gone", "Less is compared"]),
+        "unsent, and the scan fails": (
+            UNSENT,
+            make_scan(**FAILED | {"state": None}),
+            ["Gone", "Less is compared"],
+        ),
         "unsent, and the stack is back": (UNSENT, find(f"{ARN}2b"), ["exists again", "Less is compared"]),
         "new id": (SCANNED, find(f"{ARN}2b"), ["exists again"]),
         "same id": (SCANNED, find(f"{ARN}1a"), []),
