@@ -22,6 +22,7 @@ from driftwarden.core.model import Outcome, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.tracking.indexed_scan import ScanInputs
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata, ScanReport
 from driftwarden.secrets.by_value.redact import Redactor
@@ -132,7 +133,7 @@ def deliver(destinations: SimpleNamespace) -> Callable[..., PublishResult]:
     clock.freeze(FINISHED)
 
     def publish(document: ScanReport, trail: FakeCloudTrail | None = None, **settings: Any) -> PublishResult:
-        inputs = None
+        inputs = ScanInputs()
         with suppress(PublishError):
             inputs = assume_ends(document, load_history(destinations.bucket, document.stack_id).content)
         events = EventHistory(destinations.clients)

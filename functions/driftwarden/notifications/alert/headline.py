@@ -125,7 +125,7 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
     # The stack's other news is in the body, but only a critical finding outranks the loss of its data.
     is_recreated = any(update.cause.category == "stackRecreated" for update in outline.updates)
     if is_recreated and not (outline.leading_update and outline.leading_update.cause.is_critical):
-        return Headline("was deleted and created again")
+        return Headline("was deleted and created again", counts=_explain_severity(get_severity(outline)))
     counts = _count_by_label(outline)
     if outline.leading_update:
         return _describe_leading(
@@ -170,10 +170,15 @@ def _format_closed_title(word: str, title: str) -> str:
     return f"{word}: {title}"
 
 
-def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None) -> Headline:
-    counts = ""
+def _explain_severity(severity: SeverityLevel | None) -> str:
+    """Return the end of a subject that names no finding, to explain why it starts with CRITICAL."""
     if severity is SeverityLevel.CRITICAL:
-        counts = ", with a critical finding"
+        return ", with a critical finding"
+    return ""
+
+
+def _describe_unscanned_stack(report: ScanReport, severity: SeverityLevel | None) -> Headline:
+    counts = _explain_severity(severity)
     if report.destroyed or report.error is None:
         return Headline("no longer exists", counts=counts)
     cause = _FAILURE_CAUSES.get(report.error.error_class, "")
