@@ -126,7 +126,10 @@ def _run_reader(context: ReadContext) -> ReadResult:
             result = read_declared_type(context)
         if isinstance(result, LiveResource):
             _read_pending_changes(context, result.properties)
+            context.inherited_tags = _read_inherited_tags(context)
         return _add_defined_children(result, context)
+    except ReadError as error:
+        return build_read_failure(error)
     except (AttributeError, LookupError, TypeError, ValueError) as error:
         return _describe_reader_error(context, error)
 
@@ -155,10 +158,7 @@ def _add_defined_children(result: ReadResult, context: ReadContext) -> ReadResul
     parent_type = find_parent_type(context.record.resource_type)
     if not (parent_type and parent_type.expansions and isinstance(result, LiveResource)):
         return result
-    try:
-        children = ChildReadContext(parent_type, context, result.properties).read_defined_children()
-    except ReadError as error:
-        return build_read_failure(error)
+    children = ChildReadContext(parent_type, context, result.properties).read_defined_children()
     return LiveResource({**result.properties, **children}, result.policy_copies)
 
 
@@ -222,6 +222,26 @@ def _parse_sibling(logical_id: str, row: Mapping[str, Any]) -> ResourceState:
 @cache
 def _get_default_access(region: str) -> ReadAccess:
     return ReadAccess(region=region, clients=Clients(region=region), rate_limiter=RateLimiter())
+
+
+def _read_inherited_tags(context: ReadContext) -> Mapping[str, str] | None:
+    """Return the tags that AWS copied to the resource, or None if their source is deleted or may not be read.
+
+    A denial does not fail the read, because a role may predate the call. The tags are then reported as added,
+    unless the snapshot knows them.
+    """
+    declaration = get_declaration(context.record.resource_type)
+    if not (declaration and declaration.read_inherited_tags):
+        return {}
+    # The resource itself may have been read through Cloud Control.
+    service_read = ReadContext(declaration, context.record, context.access, context.siblings)
+    service_read.responses = context.responses
+    try:
+        return declaration.read_inherited_tags(service_read)
+    except ReadError as error:
+        if error.is_permanent:
+            return None
+        raise
 
 
 def _read_pending_changes(context: ReadContext, live: Properties) -> None:

@@ -40,6 +40,7 @@ class ReadContext:
         undecrypted: The error for each response path that has no value because of `Call.without_key`.
         pending_values: The values that AWS has accepted but not applied, by dotted property path.
         is_changing: Whether the resource's status says that AWS is still creating or updating it.
+        inherited_tags: The result of the type's `read_inherited_tags`, or None if it cannot be known.
         optional_failures: The error for each property that is UNKNOWN because its optional call failed.
         omits_costly_reads: Whether to leave out the calls that are `is_costly`.
         omitted_names: The watched fields that are UNKNOWN for that reason.
@@ -74,6 +75,7 @@ class ReadContext:
         self.undecrypted: dict[str, ReadError] = {}
         self.pending_values: Mapping[str, Any] = {}
         self.is_changing = False
+        self.inherited_tags: Mapping[str, str] | None = {}
         self.optional_failures: dict[str, ReadError] = {}
         self.omits_costly_reads = False
         self.omitted_names: set[str] = set()
@@ -92,6 +94,15 @@ class ReadContext:
     def called_operations(self) -> list[str]:
         """Every operation called so far, as `service:Operation`."""
         return self._sender.called_operations
+
+    @property
+    def ambiguous_elements(self) -> dict[str, list[Any]]:
+        """The result of each `Prop.read_ambiguous`, by the name of a property that was read."""
+        return {
+            name: prop.read_ambiguous(self)
+            for name, prop in self.spec.properties.items()
+            if prop.read_ambiguous and (name,) not in self.failures
+        }
 
     @property
     def account(self) -> str:

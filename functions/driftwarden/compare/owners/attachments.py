@@ -6,8 +6,9 @@ Expecting that would hide it, and a revert would restore it after its removal.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from driftwarden.compare.differ.undeclared import find_undeclared
@@ -38,50 +39,58 @@ def find_captured_attachments(
     yield from _find_captured_policies(differ, capture)
 
 
-def drop_removed_attachments(
+def drop_ambiguous_attachments(
     record: ResourceState,
     *,
     template: Properties,
     capture: Properties,
     live: Properties,
+    ambiguous: Mapping[str, list[Any]],
     context: ComparisonContext,
 ) -> ResourceState:
-    """Return the record without the removed elements that only another resource of the stack declares.
+    """Return the record without the undeclared elements that cdkd may have captured for another reason.
 
-    This applies to lists with an `ambiguous_reason`. For example, a managed policy's `Roles` also has the
-    roles whose boundary it is. Such a role reports the loss itself, and its revert knows what to put back.
+    For example, the captured `Roles` of a managed policy also has the roles whose boundary it is. Two kinds
+    of role are therefore not expected:
+
+    - The policy is the role's boundary now. If it is attached too, that is reported as undeclared.
+    - The role is no longer listed, and its own resource in the stack names the policy. That resource reports
+      the loss itself, and its revert knows what to put back.
+
     Any other removed element stays expected, because nothing else would report it. If a declared element is
-    unknown, any captured one could be it, so all stay.
+    unknown, any captured element could be it, so only those of the first kind that are not live are dropped.
 
     Args:
         record: The resource's state. It is returned itself if nothing is dropped.
         template: Its declared properties with dynamic references resolved.
         capture: Its captured properties, also resolved.
         live: Its live properties.
+        ambiguous: The results of `Prop.read_ambiguous`, by property.
         context: The stack.
     """
-    for path in sorted(get_root_context(record.resource_type).rules.detachable):
-        prop = get_property(record.resource_type, path)
-        present = get_value(live, path)
-        declared = get_value(template, path)
-        if declared is ABSENT:
-            declared = []
-        if not (prop.spec.ambiguous_reason and isinstance(present, list) and _has_only_known_names(declared)):
+    root = get_root_context(record.resource_type)
+    for name in sorted(path[0] for path in root.rules.detachable):
+        prop = root.get_child(name)
+        present = live.get(name)
+        if not (prop.spec.read_ambiguous and isinstance(present, list)):
             continue
 
         differ = ResourceDiffer.from_record(replace(record, cdkd_capture=None), template, context)
-        recorded = list_or_empty(get_value(record.baseline, path))
-        captured = list_or_empty(get_value(capture, path))
-        unowned = differ.remove_sibling_values(prop, [], captured)
-        kept = [
-            element
-            for element, item in zip(recorded, captured, strict=False)
-            if item in present
-            or item in unowned
-            or any(differ.matches_template(prop.element, name, item) for name in declared)
-        ]
-        if len(kept) < len(recorded):
-            record = replace(record, cdkd_capture=replace_value(record.baseline, path, kept))
+        recorded = list_or_empty(record.baseline.get(name))
+        captured = list_or_empty(capture.get(name))
+        declared = template.get(name, [])
+        doubtful = [item for item in captured if item in ambiguous.get(name, ())]
+        if _has_only_known_names(declared):
+            unowned = differ.remove_sibling_values(prop, [], captured)
+            doubtful += [item for item in captured if item not in present and item not in unowned]
+            matches = partial(differ.matches_template, prop.element)
+            dropped = [item for item in doubtful if not any(matches(other, item) for other in declared)]
+        else:
+            dropped = [item for item in doubtful if item not in present]
+
+        if dropped:
+            kept = [element for element, item in zip(recorded, captured, strict=False) if item not in dropped]
+            record = replace(record, cdkd_capture=replace_value(record.baseline, (name,), kept))
     return record
 
 

@@ -138,10 +138,6 @@ def _check_declarable(item: KeepCandidate) -> None:
             "The policy's other targets would get this edit too", "Declare a separate policy for this target"
         )
 
-    ambiguous_reason = get_property(finding.resource_type, difference.path[:1]).spec.ambiguous_reason
-    if ambiguous_reason and difference.live is not ABSENT:
-        raise Refusal(ambiguous_reason, "If it is attached, declare it manually")
-
     prop = get_property(finding.resource_type, difference.property_paths[0])
     if prop.create_only:
         raise build_replacement_refusal()

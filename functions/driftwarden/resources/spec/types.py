@@ -70,6 +70,8 @@ class ResourceType:
         pending: Where the service reports the changes that it has not applied yet.
         supplement: For a type that Cloud Control reads, a reader of what it omits or returns in part. It
             finds Cloud Control's properties under `model`.
+        read_inherited_tags: Reads the tags that AWS copied to the resource at its creation, by key. Returns
+            None if their source is deleted. If Cloud Control read the resource, it is under `model`.
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.
@@ -153,6 +155,7 @@ class ResourceType:
     custom_reader: Callable[[ResourceRead], Mapping[str, Any]] | None = None
     supplement: ResourceType | None = None
     pending: PendingValues | None = None
+    read_inherited_tags: Callable[[ResourceRead], Mapping[str, str] | None] | None = None
     cloud_control_if: tuple[str, ...] = ()
     not_found_codes: tuple[str, ...] = ()
     optional_read: str = ""

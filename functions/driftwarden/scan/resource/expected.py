@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from driftwarden.compare.captured_masks import fill_masks
 from driftwarden.compare.declared.lossy_text import restore_text
@@ -22,7 +23,7 @@ from driftwarden.compare.declared.stack_tags import add_live_stack_tags
 from driftwarden.compare.declared.template_alignment import align_template, locate_in_both
 from driftwarden.compare.declared.uncaptured_fields import drop_uncaptured_fields
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.owners.attachments import drop_removed_attachments, find_captured_attachments
+from driftwarden.compare.owners.attachments import drop_ambiguous_attachments, find_captured_attachments
 from driftwarden.compare.split import find_differences
 from driftwarden.compare.three_way import find_contradictions
 from driftwarden.compare.unsafe import add_unsafe_values
@@ -41,6 +42,7 @@ from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.elements import get_property, index_elements
 from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.text.references import MASK
@@ -123,6 +125,8 @@ class ExpectedStateBuilder:
     resolve: Callable[[ResourceState], ResolvedBaseline]
     accepted: Sequence[PropertyPath] = ()
     """The paths at which the capture overrides the template (see `find_accepted_captures`)."""
+    ambiguous: Mapping[str, list[Any]] = field(default_factory=dict)
+    """By property, the elements that cdkd captures even if they are not attached (`Prop.read_ambiguous`)."""
 
     def build(self, record: ResourceState, baseline: ResolvedBaseline) -> ExpectedState:
         """Compute the expected values: the template overrides the capture.
@@ -147,7 +151,7 @@ class ExpectedStateBuilder:
 
     def _correct_capture(self, captured: ExpectedState) -> ExpectedState:
         declared = self.resolve(replace(captured.record, cdkd_capture=None)).values
-        captured = self._drop_removed_attachments(captured, declared)
+        captured = self._drop_ambiguous_attachments(captured, declared)
         record = captured.record
         baseline = captured.baseline
 
@@ -172,19 +176,29 @@ class ExpectedStateBuilder:
             record = replace(record, cdkd_capture=replace_value(record.baseline, path, value))
         expected = self._expect(_substitute(record, paths))
         unchanged = dict(self._find_unchanged(expected, drift, list(attachments)))
-        return replace(expected, unchanged=unchanged)
+        return replace(expected, unchanged={**captured.unchanged, **unchanged})
 
-    def _drop_removed_attachments(self, captured: ExpectedState, declared: Properties) -> ExpectedState:
-        record = drop_removed_attachments(
+    def _drop_ambiguous_attachments(self, captured: ExpectedState, declared: Properties) -> ExpectedState:
+        record = drop_ambiguous_attachments(
             captured.record,
             template=declared,
             capture=captured.baseline.values,
             live=self.live,
+            ambiguous=self.ambiguous,
             context=self.context,
         )
         if record is captured.record:
             return captured
-        return self._expect(record)
+
+        # A dropped element that is live does not differ from what cdkd captured, so it is only undeclared.
+        expected = self._expect(record)
+        unchanged = {
+            item.path: Kind.UNDECLARED
+            for item in self._compare(expected)
+            if item.path[0] in self.ambiguous
+            and item.live in list_or_empty(captured.baseline.values.get(str(item.path[0])))
+        }
+        return replace(expected, unchanged=unchanged)
 
     def _complete_template(self, declared: ExpectedState) -> ExpectedState:
         """Add what was deployed although the template does not show it: non-ASCII text and stack tags."""

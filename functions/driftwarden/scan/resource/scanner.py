@@ -12,6 +12,7 @@ from functools import partial
 from typing import NamedTuple, Protocol
 
 from driftwarden.compare.coverage import find_gaps, is_editable
+from driftwarden.compare.declared.inherited_tags import add_present_tags
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -295,10 +296,17 @@ class ResourceScanner:
         except ValueUnavailable as error:
             return build_uncompared_result(record, Outcome.NOT_SUPPORTED, str(error))
         record, dropped = drop_unread_fields(read_context, live)
-        if dropped or record.current_outputs:
+        record = add_present_tags(record, read_context.inherited_tags or {}, live)
+        if dropped or record.current_outputs or read_context.inherited_tags:
             resolved = resolve(record)
         accepted = self.accepted_captures.get(record.logical_id, ())
-        builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
+        builder = ExpectedStateBuilder(
+            live=live,
+            context=self.context,
+            resolve=resolve,
+            accepted=accepted,
+            ambiguous=read_context.ambiguous_elements,
+        )
         expected = builder.build(record, resolved)
 
         # 2. Compare.

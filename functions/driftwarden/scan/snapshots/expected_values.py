@@ -26,6 +26,7 @@ from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot, ResourceSnapshot
 from driftwarden.scan.snapshots.values.adoption import AdoptionFilter
 from driftwarden.scan.snapshots.values.deploy_snapshots import describe_deploy
+from driftwarden.scan.snapshots.values.inherited_tags import follow_inherited_tags
 from driftwarden.scan.snapshots.values.undeclared_values import read_undeclared_values
 from driftwarden.scan.snapshots.values.updates import (
     follow_deploy,
@@ -94,9 +95,10 @@ class ExpectedValuesBuilder:
         accepted = self.scanner.accepted_captures.get(record.logical_id, ())
         absorbed = [path for path in deploy.absorbed_paths if not overlaps(path, accepted)]
         restored_record = restore_absorbed(deploy, absorbed, result, encoder)
-        snapshot_with_tags, corrected_record = follow_stack_tags(snapshot, restored_record, result.live or {})
+        snapshot, corrected_record = follow_stack_tags(snapshot, restored_record, result.live or {})
+        snapshot, corrected_record = follow_inherited_tags(snapshot, corrected_record, result, encoder)
         return ExpectedValues(
-            snapshot=snapshot_with_tags,
+            snapshot=snapshot,
             deploy=deploy,
             record=replace(corrected_record, schema_date=deploy.schema_date),
             is_corrected=corrected_record != record,

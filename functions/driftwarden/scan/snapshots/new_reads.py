@@ -22,7 +22,11 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
+from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.property_paths import is_within
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.properties.rules.elements import get_element
+from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -113,7 +117,7 @@ class NewReadAdopter:
         A value is reported if it is critical, already has a finding, or cannot be hashed. A high-severity
         value is also reported if `is_overdue`: scans failed to read it for days, so it may be a recent edit.
         """
-        if not _is_undeclared(item):
+        if not _is_undeclared(item) or _is_new_attachment(item, expected.record):
             return None
         signal = DeploySignal.NEWLY_READ
         if is_overdue and self.rater.rate(result, item).level is SeverityLevel.HIGH:
@@ -137,6 +141,12 @@ def _is_undeclared(item: Difference) -> bool:
         item.kind in (Kind.UNDECLARED, Kind.ADDITION) and item.expected_from is not ExpectedFrom.SNAPSHOT
     )
     return is_added and not item.suppression
+
+
+def _is_new_attachment(item: Difference, record: ResourceState) -> bool:
+    """Return whether any release would report an attachment, because cdkd's capture does not have it."""
+    is_attachment = is_within(item.path, get_type_rules(record.resource_type).detachable)
+    return is_attachment and get_element(record.resource_type, record.baseline, item.path) is ABSENT
 
 
 def _normalize(item: Difference) -> Any:

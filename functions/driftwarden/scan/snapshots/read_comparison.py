@@ -100,7 +100,7 @@ class ReadComparison:
         2. A value differs from what cdkd recorded, and the snapshot dates from older resource schemas. The
            field may be one that AWS introduced since, which only a comparison that knows that date can tell.
         3. The snapshot corrects the expected values that the first comparison used: cdkd recorded an edit as
-           expected, or the resource has lost a stack tag.
+           expected, the resource has lost a stack tag, or only the snapshot knows an inherited tag.
         """
         result = self._result
         deploy = self._expected.deploy

@@ -1,4 +1,4 @@
-"""Readers for an instance's volumes, network interfaces and SSM associations."""
+"""Readers for an instance's volumes, network interfaces, SSM associations and inherited tags."""
 
 from __future__ import annotations
 
@@ -235,3 +235,34 @@ def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> 
     if parameters:
         association["AssociationParameters"] = parameters
     return association
+
+
+LAUNCH_VERSION: Final = Call("DescribeLaunchTemplateVersions", detects_deletion=False)
+
+
+def read_launch_tags(context: ResourceRead) -> dict[str, str] | None:
+    """Return the tags of the launch template version that launched the instance, or None if it is deleted.
+
+    EC2 names that version in two tags that nobody can edit, and a version is immutable (EC2 User Guide,
+    "Launch instances from a launch template" and "Restrictions for launch templates"). So a new version
+    cannot hide a tag that was added later.
+    """
+    tags = context.get("main.Tags", None) or context.get("model.Tags", [])
+    live_tags = {tag.get("Key"): tag.get("Value", "") for tag in tags}
+    template_id = live_tags.get("aws:ec2launchtemplate:id")
+    number = live_tags.get("aws:ec2launchtemplate:version", "")
+    if not (template_id and number.isdigit()):
+        return {}
+
+    response = context.call(
+        LAUNCH_VERSION.operation,
+        {"LaunchTemplateId": template_id, "Versions": [number]},
+        not_configured_codes=("InvalidLaunchTemplateId.NotFound", "InvalidLaunchTemplateId.VersionNotFound"),
+    )
+    version = get_path(response, "LaunchTemplateVersions.0")
+    if version is ABSENT:
+        return None
+    for specification in get_list(version, "LaunchTemplateData.TagSpecifications"):
+        if specification.get("ResourceType") == "instance":
+            return {tag["Key"]: tag.get("Value", "") for tag in specification.get("Tags", ())}
+    return {}

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from driftwarden.core.errors import UpdateNotSupported
 from driftwarden.core.keyed_lists import get_element_name
@@ -13,7 +14,7 @@ from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, non_empty, pluck, tag_list
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.types import ResourceType
@@ -22,11 +23,33 @@ from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, ListWrite, 
 
 _MAX_VERSIONS: Final = 5
 """Maximum number of versions of a managed policy (IAM quotas)."""
-_AMBIGUOUS_REASONS: Final = {
-    "Role": "IAM also lists a role that has the policy only as its permissions boundary",
-    "User": "IAM also lists a user that has the policy only as its permissions boundary",
-}
-"""From the ListEntitiesForPolicy reference. We send no PolicyUsageFilter, because cdkd's capture has none."""
+_TYPES_WITH_BOUNDARY: Final = ("Role", "User")
+
+
+def _add_boundary_uses(attached: Mapping[str, Any], context: ResourceRead) -> dict[str, Any]:
+    """Add the principals whose boundary the policy is, if cdkd's capture may have some.
+
+    cdkd sends no PolicyUsageFilter, so IAM gives it those too (ListEntitiesForPolicy reference).
+    """
+    entities = {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **attached}
+    if not context.get("main.PermissionsBoundaryUsageCount", 0):
+        return entities
+
+    capture = context.record.cdkd_capture or {}
+    request = {"PolicyArn": context.id, "PolicyUsageFilter": "PermissionsBoundary"}
+    for principal_type in _TYPES_WITH_BOUNDARY:
+        if capture.get(f"{principal_type}s"):
+            entities[f"Boundary{principal_type}s"] = context.call(
+                "ListEntitiesForPolicy",
+                {**request, "EntityFilter": principal_type},
+                paginate_path=f"Policy{principal_type}s",
+            )
+    return entities
+
+
+def _list_boundary_uses(principal_type: str, context: ResourceRead) -> list[Any]:
+    principals = context.get(f"entities.Boundary{principal_type}s", [])
+    return [principal.get(f"{principal_type}Name") for principal in principals]
 
 
 def _set_document(update: ResourceUpdate) -> None:
@@ -51,8 +74,8 @@ def _set_document(update: ResourceUpdate) -> None:
 
 
 def _check_declared(principal_type: str, update: CheckedUpdate) -> None:
-    """Refuse to attach the policy to a principal whose boundary it may have been."""
-    if principal_type not in _AMBIGUOUS_REASONS:
+    """Refuse to attach the policy to a principal that cdkd may have captured because of its boundary."""
+    if principal_type not in _TYPES_WITH_BOUNDARY:
         return
     desired, live = update.get_values(f"{principal_type}s", [])
     declared = update.get(f"props.{principal_type}s")
@@ -94,6 +117,9 @@ _TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
 def _build_principals_prop(principal_type: str, write: AnyWrite, *, evidence: str) -> Prop:
     """Build the property that lists the groups, roles or users that a managed policy is attached to."""
+    read_ambiguous = None
+    if principal_type in _TYPES_WITH_BOUNDARY:
+        read_ambiguous = partial(_list_boundary_uses, principal_type)
     return Prop(
         pluck(f"{principal_type}Name"),
         response_path=f"entities.Policy{principal_type}s",
@@ -102,7 +128,7 @@ def _build_principals_prop(principal_type: str, write: AnyWrite, *, evidence: st
         refuse=_ATTACHED_ELSEWHERE,
         owned_by=build_attachment_finder(principal_type),
         detachable=True,
-        ambiguous_reason=_AMBIGUOUS_REASONS.get(principal_type, ""),
+        read_ambiguous=read_ambiguous,
         element_key=get_element_name,
         evidence=evidence,
         never_defaulted=True,
@@ -123,8 +149,8 @@ MANAGED_POLICY = ResourceType(
         ),
         Call(
             "ListEntitiesForPolicy",
-            {"PolicyArn": "{id}"},
-            result_path=lambda lists, _: {"PolicyGroups": [], "PolicyRoles": [], "PolicyUsers": [], **lists},
+            {"PolicyArn": "{id}", "PolicyUsageFilter": "PermissionsPolicy"},
+            result_path=_add_boundary_uses,
             result_key="entities",
             paginate=True,
             not_configured_codes=NOT_FOUND,
@@ -133,6 +159,7 @@ MANAGED_POLICY = ResourceType(
     ),
     update_read_calls=(Call("ListPolicyVersions"),),
     creation_marker="PolicyId",
+    read_formats={"Roles": 1, "Users": 1},
     properties={
         "Description": Prop(empty=""),
         "Groups": _build_principals_prop("Group", _GROUPS, evidence="ListEntitiesForPolicy reference"),

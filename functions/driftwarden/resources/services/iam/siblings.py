@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import (
@@ -65,15 +65,25 @@ def find_sibling_group_memberships(record: ResourceState, stack: SiblingLookup) 
 
 
 def build_attachment_finder(kind: str) -> OwnedElementsFinder:
-    """Build a finder for the stack's principals of `kind` that declare a managed policy.
-
-    IAM also lists those that have it as their boundary (ListEntitiesForPolicy reference, PolicyUsageFilter).
-    """
+    """Build a finder for the stack's principals of `kind` that declare a managed policy."""
 
     def find_principals(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         for sibling in stack.find_by_type(f"AWS::IAM::{kind}"):
             attached = list_or_empty(sibling.properties.get("ManagedPolicyArns"))
-            if record.physical_id in (*attached, sibling.properties.get("PermissionsBoundary")):
+            if record.physical_id in attached or _is_explained_by_boundary(record, sibling):
                 yield sibling.physical_id
 
     return find_principals
+
+
+def _is_explained_by_boundary(policy: ResourceState, principal: ResourceState) -> bool:
+    """Return whether a policy's list may have or lack a principal because it declares that boundary.
+
+    cdkd's capture has such principals, and Cloud Control may return them. A principal of the policy's own
+    stack reports a real attachment itself, but another stack may not be scanned.
+    """
+    if principal.properties.get("PermissionsBoundary") != policy.physical_id:
+        return False
+    if not isinstance(principal, ForeignResource) or policy.provisioned_by == "cc-api":
+        return True
+    return principal.physical_id in list_or_empty(policy.baseline.get(f"{_get_kind(principal)}s"))

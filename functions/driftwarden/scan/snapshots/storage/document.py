@@ -242,6 +242,7 @@ class ResourceSnapshot(LenientModel):
             the hash of their path.
         foreign_policies: The hashes of other stacks' policies (see `hidden/policies.py`), keyed the same way.
         stack_tags: The (property, key) of each stack tag that the resource has had.
+        inherited_tags: A hash of each inherited tag that it has had (see `values/inherited_tags.py`).
         correct_values: Hashes of the live values without a finding (see `values/correct_values.py`), if
             recorded.
         pending: The values that a stack update requested and AWS has not applied yet, by property (see
@@ -266,6 +267,7 @@ class ResourceSnapshot(LenientModel):
     unresolved: dict[str, UnresolvedSnapshot] = Field(default={})
     foreign_policies: dict[str, ForeignPolicySnapshot] = Field(default={})
     stack_tags: tuple[tuple[str, str], ...] = ()
+    inherited_tags: tuple[str, ...] = ()
     correct_values: dict[str, str] | None = None
     pending: dict[str, Any] = Field(default={})
     origins: tuple[RecordedOrigin, ...] = ()
