@@ -538,11 +538,12 @@ def test_password_with_many_symbols_needs_only(shop: Shop, password: str) -> Non
 
 
 @pytest.mark.parametrize("name", ["Roles", "Users"])
-def test_possible_boundary_is_not_declared_as_an_attachment(shop: Shop, name: str) -> None:
+def test_attached_and_detached_principals_are_kept(shop: Shop, name: str) -> None:
     document = "PolicyDocument: {Statement: [{Effect: Allow, Action: 'sqs:ListQueues', Resource: '*'}]}"
     shop.deploy(declare("Limit", "IAM::ManagedPolicy", document, f"{name}: [worker, clerk]"))
     shop.edit("Limit", {name: ["worker", "clerk", "intern"]})
-    assert "only as its permissions boundary" in shop.refuse()
+    assert shop.keep() == [f"-{name}: [worker, clerk]", f"+{name}: [worker, clerk, intern]"]
+    shop.deploy(declare("Limit", "IAM::ManagedPolicy", document, f"{name}: [worker, clerk]"))
     shop.edit("Limit", {name: ["worker"]})
     assert shop.keep() == [f"-{name}: [worker, clerk]", f"+{name}: [worker]"]
 

@@ -13,10 +13,12 @@ from botocore.client import BaseClient
 from tests.support.clients import get_client
 from tests.support.cloudformation.account import Account, get_states
 from tests.support.memory.memory_aws import build_client_error
-from tests.support.resources.responses import StubResponses
+from tests.support.resources.responses import StubResponses, responses
 from tests.support.reverts.sandbox import Sandbox
 from tests.support.scan.stubbed_resource import StubbedResource
 from tests.support.scanners import make_record
+
+__all__ = ["responses"]
 
 TYPE = "AWS::EC2::Instance"
 SECRET = "quince4lantern"
@@ -160,7 +162,8 @@ def test_revert_restores_an_inherited_tag_and_removes_none(account: Account, own
     host = Host(team="shop", tier="web")
     host.deploy(account, **own)
     host.tag(team="other", admin="yes")
-    result = account.run("drift", "Shop", "--strict", "--revert", "--yes")
+    selection = ("--only", "Host:Tags.team", "--only", "Host:Tags.admin")
+    result = account.run("drift", "Shop", "--strict", "--revert", "--yes", *selection)
     assert result.status == 0, result.output
     assert host.get_tags() == {"team": "shop", "tier": "web", **own}
 
@@ -205,10 +208,13 @@ def test_cdkd_reports_and_reverts_only_the_edit(
 
 def test_instance_that_cloud_control_reads_inherits_too(responses: StubResponses) -> None:
     source = {"aws:ec2launchtemplate:id": "lt-1", "aws:ec2launchtemplate:version": "2"}
-    model = {"InstanceId": "i-1", "Tags": build_tags(Name="web", team="shop", admin="yes", **source)}
+    model = {"InstanceId": "i-1", "Tags": build_tags(Name="web", team="shop", admin="yes")}
+    instance = {"Tags": build_tags(**source)}
+    responses["ec2:DescribeInstances"] = {"Reservations": [{"Instances": [instance]}]}
     responses["cloudcontrol:GetResource"] = {"ResourceDescription": {"Properties": json.dumps(model)}}
     responses["ec2:DescribeLaunchTemplateVersions"] = {
         "LaunchTemplateVersions": [{"LaunchTemplateData": build_data(team="shop")}]
     }
-    record = make_record(TYPE, {"Tags": build_tags(Name="web")}, physical_id="i-1", provisioned_by="cc-api")
+    declared = {"LaunchTemplate": {"LaunchTemplateId": "lt-1"}, "Tags": build_tags(Name="web")}
+    record = make_record(TYPE, declared, physical_id="i-1", provisioned_by="cc-api")
     assert list(StubbedResource(responses, "cloudformation", record).scan()) == ["Tags.admin"]

@@ -10,10 +10,12 @@ import pytest
 
 from driftwarden.core.model import ResourceState
 from tests.support.cloudformation.account import Account
-from tests.support.resources.responses import StubResponses
+from tests.support.resources.responses import StubResponses, responses
 from tests.support.scan.captures import SOURCES
 from tests.support.scan.stubbed_resource import StubbedResource
 from tests.support.scanners import make_record
+
+__all__ = ["responses"]
 
 ARN = "arn:aws:iam::111122223333:policy/limit"
 DOCUMENT = {

@@ -32,6 +32,7 @@ CONDITIONAL_CALLS = {
     ("AWS::DynamoDB::GlobalTable", "ListTagsOfResource"): "only with the table's ARN",
     ("AWS::DynamoDB::GlobalTable", "DescribeScalableTargets"): "only if capacity is provisioned",
     ("AWS::DynamoDB::GlobalTable", "DescribeScalingPolicies"): "only if capacity is provisioned",
+    ("AWS::EC2::Instance", "DescribeLaunchTemplateVersions"): "only if a launch template launched it",
     ("AWS::EC2::SecurityGroup", "DescribeSecurityGroupRules"): "only for a rule of another stack",
     ("AWS::EC2::SecurityGroupEgress", "DescribeSecurityGroupRules"): "the group is searched instead",
     ("AWS::EC2::SecurityGroupIngress", "DescribeSecurityGroupRules"): "the group is searched instead",

@@ -71,7 +71,7 @@ class ResourceType:
         supplement: For a type that Cloud Control reads, a reader of what it omits or returns in part. It
             finds Cloud Control's properties under `model`.
         read_inherited_tags: Reads the tags that AWS copied to the resource at its creation, by key. Returns
-            None if their source is deleted. If Cloud Control read the resource, it is under `model`.
+            None if their source is deleted. If Cloud Control read the resource, there is no main response.
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.

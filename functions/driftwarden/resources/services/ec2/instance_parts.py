@@ -240,6 +240,19 @@ def _read_ssm_association(summary: Mapping[str, Any], context: ResourceRead) -> 
 LAUNCH_VERSION: Final = Call("DescribeLaunchTemplateVersions", detects_deletion=False)
 
 
+def _read_all_tags(context: ResourceRead) -> dict[str, str]:
+    """Return the instance's tags by key, including the `aws:` tags that the `Tags` property omits."""
+    instance = context.get("main")
+    if instance is ABSENT and "LaunchTemplate" in context.properties:  # Cloud Control read the instance.
+        response = context.call(
+            "DescribeInstances",
+            {"InstanceIds": [context.id]},
+            not_configured_codes=("InvalidInstanceID.NotFound",),
+        )
+        instance = get_path(response, "Reservations.0.Instances.0")
+    return {tag["Key"]: tag.get("Value", "") for tag in get_list(instance, "Tags")}
+
+
 def read_launch_tags(context: ResourceRead) -> dict[str, str] | None:
     """Return the tags of the launch template version that launched the instance, or None if it is deleted.
 
@@ -247,8 +260,7 @@ def read_launch_tags(context: ResourceRead) -> dict[str, str] | None:
     "Launch instances from a launch template" and "Restrictions for launch templates"). So a new version
     cannot hide a tag that was added later.
     """
-    tags = context.get("main.Tags", None) or context.get("model.Tags", [])
-    live_tags = {tag.get("Key"): tag.get("Value", "") for tag in tags}
+    live_tags = _read_all_tags(context)
     template_id = live_tags.get("aws:ec2launchtemplate:id")
     number = live_tags.get("aws:ec2launchtemplate:version", "")
     if not (template_id and number.isdigit()):
