@@ -12,7 +12,6 @@ from functools import partial
 from typing import NamedTuple, Protocol
 
 from driftwarden.compare.coverage import find_gaps, is_editable
-from driftwarden.compare.declared.inherited_tags import add_present_tags
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
@@ -53,6 +52,7 @@ from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confir
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
 from driftwarden.scan.resource.foreign_policies import check_foreign_policies
+from driftwarden.scan.resource.inherited_tags import add_present_tags
 from driftwarden.scan.resource.pending import exclude_pending
 from driftwarden.scan.resource.policy_copies import merge_copies
 from driftwarden.scan.resource.result import (

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from driftwarden.compare.declared.inherited_tags import TAGS, add_inherited_tags, get_tags, select_undeclared
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.resource.hashing import ValueEncoder
+from driftwarden.scan.resource.inherited_tags import TAGS, add_inherited_tags, get_tags, select_undeclared
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 
@@ -24,7 +24,9 @@ def follow_inherited_tags(
     The record declares the remembered tags that the resource has lost. If the read could not tell which tags
     are inherited, it declares the live tags that are remembered with the same value.
     """
-    inherited = result.read_context and result.read_context.inherited_tags
+    inherited = None
+    if result.read_context:
+        inherited = result.read_context.inherited_tags
     if not (inherited or snapshot.inherited_tags):
         return snapshot, record
 
