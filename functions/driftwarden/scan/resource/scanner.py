@@ -52,6 +52,7 @@ from driftwarden.scan.resource.current_outputs import UNCERTAIN_LOCATION, confir
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
 from driftwarden.scan.resource.foreign_policies import check_foreign_policies
+from driftwarden.scan.resource.inherited_tags import add_present_tags
 from driftwarden.scan.resource.pending import exclude_pending
 from driftwarden.scan.resource.policy_copies import merge_copies
 from driftwarden.scan.resource.result import (
@@ -295,10 +296,17 @@ class ResourceScanner:
         except ValueUnavailable as error:
             return build_uncompared_result(record, Outcome.NOT_SUPPORTED, str(error))
         record, dropped = drop_unread_fields(read_context, live)
-        if dropped or record.current_outputs:
+        record = add_present_tags(record, read_context.inherited_tags or {}, live)
+        if dropped or record.current_outputs or read_context.inherited_tags:
             resolved = resolve(record)
         accepted = self.accepted_captures.get(record.logical_id, ())
-        builder = ExpectedStateBuilder(live=live, context=self.context, resolve=resolve, accepted=accepted)
+        builder = ExpectedStateBuilder(
+            live=live,
+            context=self.context,
+            resolve=resolve,
+            accepted=accepted,
+            ambiguous=read_context.ambiguous_elements,
+        )
         expected = builder.build(record, resolved)
 
         # 2. Compare.
