@@ -24,6 +24,16 @@ def list_lineage(name: str) -> tuple[str, ...]:
     return tuple(name.rsplit("~", depth)[0] for depth in range(name.count("~") + 1))
 
 
+def describe_stacks(name: str, *, account: str, region: str) -> str:
+    """Join the patterns of a rule, as in `Shop-* in eu-* of account 111122223333`."""
+    text = name
+    if region != "*":
+        text += f" in {region}"
+    if account != "*":
+        text += f" of account {account}"
+    return text
+
+
 @dataclass(frozen=True, slots=True, order=True)
 class StackRef:
     """Identifies a stack within one account. One CDK app gives a stack the same name in both sources."""

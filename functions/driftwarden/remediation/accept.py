@@ -259,8 +259,7 @@ def find_refusal(finding: Finding, value_hash: str) -> str:
     if finding.is_masked and not value_hash:
         return (
             "the value in AWS may be a secret, so it can be accepted only after `driftwarden status` lists "
-            "the finding. Alternatively, put a dynamic reference to the secret into the template and "
-            "deploy, or add an ignore rule"
+            "the finding. Alternatively, put a dynamic reference to the secret into the template and deploy"
         )
     if finding.is_masked and finding.evidence and finding.evidence.has_new_hash:
         return (

@@ -8,6 +8,7 @@ from dataclasses import replace
 from driftwarden.aws.clients import Clients
 from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import TrustedAccount
+from driftwarden.core.stacks import StackId
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.read.access import ReadAccess
 from driftwarden.read.children import AccountListings
@@ -62,6 +63,7 @@ def create_resource_scanner(
         scheduler: Runs concurrent reads. Defaults to a new one.
     """
     region = state.ref.region
+    stack = StackId.from_ref(state.ref, clients.account_id)
     accepted_captures = {}
     if settings.follows_cdkd:
         accepted_captures = find_accepted_captures(state)
@@ -86,6 +88,6 @@ def create_resource_scanner(
         allows_partial_reads=settings.allows_partial_reads,
         omits_costly_reads=settings.omits_costly_reads,
         list_members=settings.list_members,
-        trusted_accounts=[rule.account for rule in settings.ignore if isinstance(rule, TrustedAccount)],
-        has_critical_override=create_override_check(settings.ignore, state.ref.name),
+        trusted_accounts=[rule.trusted_id for rule in settings.ignore if isinstance(rule, TrustedAccount)],
+        has_critical_override=create_override_check(settings.ignore, stack),
     )

@@ -51,13 +51,15 @@ class RuleFileDraft:
         return self._new != self._old
 
     def add(self, lines: Sequence[str], expires: str) -> IgnoreRule:
-        """Append the TOML lines of a rule, unless the file has an equal rule, and return the rule."""
+        """Append the TOML lines of a rule and return the rule, or return the one that makes it redundant."""
         if expires:
             lines = [*lines, f"expires = {expires}"]
         (rule,) = self._parse(append_rule("", lines))
-        if _normalize(rule) not in map(_normalize, self._rules):
-            self._new = append_rule(self._new, lines)
-            self._rules.append(rule)
+        for existing in self._rules:
+            if _is_redundant(rule, existing):
+                return existing
+        self._new = append_rule(self._new, lines)
+        self._rules.append(rule)
         return rule
 
     def list_other_values(self, item: SelectedFinding) -> list[IgnoreRule]:
@@ -105,9 +107,13 @@ class RuleFileDraft:
         return [rule for rule in rules if isinstance(rule, IgnoreRule)]
 
 
-def _normalize(rule: IgnoreRule) -> IgnoreRule:
-    """Remove the position and the reason, which do not change what a rule hides."""
-    return replace(rule, number=0, line=0, reason="")
+def _is_redundant(rule: IgnoreRule, existing: IgnoreRule) -> bool:
+    """Return whether an existing rule hides the same, in the rule's account and region or in all."""
+    if existing.account == "*":
+        rule = replace(rule, account="*")
+    if existing.region == "*":
+        rule = replace(rule, region="*")
+    return existing == replace(rule, number=existing.number, line=existing.line, reason=existing.reason)
 
 
 def open_local_rules(session: CommandSession, file: Path) -> RuleFileDraft:

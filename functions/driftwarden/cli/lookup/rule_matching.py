@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from fnmatch import fnmatchcase
 
 from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.core.formatting.paths import matches_path
@@ -20,7 +19,7 @@ def matches_location(rule: IgnoreRule, item: SelectedFinding) -> bool:
     """Return whether a rule can match a finding or a part of it, whatever its value."""
     return (
         bool(item.path)
-        and fnmatchcase(item.stack.name, rule.stack)
+        and rule.matches_stack(item.stack)
         and rule.matches_resource(item.resource)
         and matches_path(rule.path[: len(item.path)], item.path)
     )

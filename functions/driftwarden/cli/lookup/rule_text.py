@@ -16,6 +16,7 @@ from driftwarden.core.formatting.paths import escape_pattern, format_path
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK
@@ -85,6 +86,13 @@ def format_creator_rule(role: str, reason: str) -> list[str]:
         "max_severity = 'low'",
         f"reason = {_quote(reason)}",
     ]
+
+
+def limit_rule(lines: Sequence[str], stack: StackId) -> list[str]:
+    """Return the TOML lines of a rule for one stack name, limited to that stack's account and region."""
+    header, name, *rest = lines
+    limits = {"account": stack.account, "region": stack.region}
+    return [header, name, *(f"{key} = {_quote(value)}" for key, value in limits.items() if value), *rest]
 
 
 def append_rule(text: str, lines: Sequence[str]) -> str:

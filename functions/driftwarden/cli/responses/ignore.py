@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import glob
+import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
@@ -10,6 +11,7 @@ from functools import partial
 
 from driftwarden.cli.lookup.findings import StoredFinding
 from driftwarden.cli.lookup.rule_draft import (
+    LOCAL_RULE_NOTE,
     RuleFileDraft,
     could_be_credential,
     format_credential_caution,
@@ -18,7 +20,12 @@ from driftwarden.cli.lookup.rule_draft import (
     open_stored_rules,
 )
 from driftwarden.cli.lookup.rule_matching import is_written_by
-from driftwarden.cli.lookup.rule_text import format_author_rule, format_creator_rule, format_ignore_rule
+from driftwarden.cli.lookup.rule_text import (
+    format_author_rule,
+    format_creator_rule,
+    format_ignore_rule,
+    limit_rule,
+)
 from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
 from driftwarden.cli.options import require_rule_reason
 from driftwarden.cli.responses.matches import find_matches, locate_rules
@@ -32,8 +39,9 @@ from driftwarden.cli.responses.proposal import (
     parse_optional_expiry,
     rescan_findings,
 )
+from driftwarden.cli.responses.review import NotAcceptableError, review_finding
 from driftwarden.cli.session import CommandSession
-from driftwarden.core.advice import format_cli_command
+from driftwarden.core.advice import REPLACE_LEAKED_KEY, format_cli_command
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
 from driftwarden.core.findings import Finding
@@ -51,6 +59,9 @@ from driftwarden.wording.description import Entry
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleRequest:
     """The rule to add for each finding.
+
+    A stored rule is limited to the finding's account and region, unless it has `stack_pattern` or
+    `all_stacks`.
 
     Attributes:
         reason: Why the edit is expected. It may be empty with `by`.
@@ -77,6 +88,7 @@ class RuleFileChange:
         draft: The pending change.
         rules: The rules to add or remove.
         diff: The unified diff. It is empty if the file already has the rules.
+        scope: Sentences about where the new rules apply, and how to widen them.
         matches: The findings that the rules hide in the stacks that use this file.
         warnings: Why a rule may not work as requested.
         notes: Where a rule covers more than its finding's path.
@@ -87,6 +99,7 @@ class RuleFileChange:
     draft: RuleFileDraft
     rules: list[IgnoreRule] = field(default_factory=list)
     diff: list[str] = field(default_factory=list)
+    scope: list[str] = field(default_factory=list)
     matches: list[SelectedFinding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
@@ -96,7 +109,7 @@ class RuleFileChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleProposal(Proposal):
-    """A proposal to change rule files. `entries`, `rule_diff` and `warnings` summarize `changes`.
+    """A proposal to change rule files. `entries`, `rule_diff`, `scope` and `warnings` summarize `changes`.
 
     Attributes:
         changes: One for each rule file that the findings' stacks use.
@@ -166,6 +179,7 @@ def _propose(
         findings=findings,
         entries=list_entries(item for change in changes for item in change.matches),
         rule_diff=format_rule_diff(session, (line for change in changes for line in change.diff)),
+        scope=[session.redactor.sanitize_text(text) for change in changes for text in change.scope],
         warnings=_list_warnings(session, changes),
         changes=changes,
         is_from_reports=bool(selector.reports),
@@ -185,7 +199,12 @@ def _add_rules(
     change = RuleFileChange(draft)
     for item in findings:
         finding = _require_finding(item)
-        rule = draft.add(_format_rule(session, request, item, finding, change), request.expires)
+        if finding.is_masked_and_severe and not (request.by or session.ignore_file):
+            raise _build_masked_error(session, item, finding)
+        lines = _format_rule(session, request, item, finding, change)
+        if not (session.ignore_file or request.all_stacks or request.stack_pattern):
+            lines = limit_rule(lines, item.stack)
+        rule = draft.add(lines, request.expires)
         change.rules.append(rule)
         change.cautions += _iter_cautions(session, rule, item, finding)
         for other in draft.list_longer_rules(rule, item):
@@ -193,7 +212,48 @@ def _add_rules(
                 f"{other} will still suppress {item.location} after {rule.expires}. Remove that rule with "
                 "--withdraw, and then repeat this command."
             )
+    change.scope = [LOCAL_RULE_NOTE] if session.ignore_file else _describe_scope(change.rules)
     return change
+
+
+def _build_masked_error(session: CommandSession, item: SelectedFinding, finding: Finding) -> UsageError:
+    """Explain why no rule is stored for a masked value, and offer only the alternatives that work."""
+    problem = (
+        f"No rule was added, because the value of {item.location} is masked. A rule could not tell it from a "
+        f"later value, so it would suppress anyone's next {finding.severity.highest_level} edit too."
+    )
+    if finding.severity.is_leaked_key:
+        return UsageError(problem, f"{REPLACE_LEAKED_KEY}.")
+    by_role = "If automation makes this change, add `--by ROLE` to suppress only that role's edits."
+    if finding.severity.highest_level is SeverityLevel.CRITICAL:
+        by_role = "A rule with `--by` does not help, because it never suppresses a critical value."
+    try:
+        review_finding(session, item)
+    except NotAcceptableError as error:
+        return UsageError(problem, f"`accept` cannot suppress it now either: {error}.", by_role)
+    accept = ("driftwarden", "accept", item.id, "--reason", "intended change", *session.scan_arguments)
+    return UsageError(problem, f"To suppress only the current value, run `{shlex.join(accept)}`.", by_role)
+
+
+def _describe_scope(rules: Sequence[IgnoreRule]) -> list[str]:
+    """Say where the stored rules of one request apply, and how to widen those that are limited."""
+    subject = "The rule applies" if len(rules) == 1 else "The rules apply"
+    wide = dict.fromkeys(rule.scope for rule in rules if rule.applies_everywhere)
+    limited = dict.fromkeys(rule.scope for rule in rules if not rule.applies_everywhere)
+    if not limited:
+        return [f"{subject} to {' and '.join(wide)}, in every account and region that uses this rule file."]
+
+    scopes = [*limited, *(f"{scope} in every account and region" for scope in wide)]
+    advice = (
+        "To cover every stack, run `ignore` with `--all-stacks`. To cover only the stacks of the same name, "
+        "remove `account` or `region` from the stored rule, with `rules show` and `rules store`."
+    )
+    if rules[0].by:
+        option = shlex.join(("--stack", rules[0].stack))
+        advice = (
+            f"To cover all accounts and regions, run `ignore` with `--stack PATTERN`, such as `{option}`."
+        )
+    return [f"{subject} only to {', and to '.join(scopes)}.", advice]
 
 
 def _remove_rules(draft: RuleFileDraft, findings: Sequence[SelectedFinding]) -> RuleFileChange:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
 
@@ -69,7 +68,7 @@ def _search_histories(
         return matches
 
     scanned = bucket.list_stacks(HISTORIES)
-    stacks = [stack for stack in scanned if any(fnmatchcase(stack.name, rule.stack) for rule in rules)]
+    stacks = [stack for stack in scanned if any(rule.matches_stack(stack) for rule in rules)]
     return list(chain.from_iterable(map_concurrently(search, stacks)))
 
 

@@ -44,6 +44,7 @@ class Proposal:
         findings: The selected findings.
         entries: All edits that the change affects, with their values.
         rule_diff: The change of the rule files. Each line starts with "+", "-" or a space.
+        scope: Sentences about where new ignore rules apply, and how to widen them.
         warnings: Cautions about the change. Those about the lookup, such as a skipped id, are in the
             session's output.
         apply: Stores the previewed change without reading the values again, and runs the scanners. It raises
@@ -54,6 +55,7 @@ class Proposal:
     findings: Sequence[SelectedFinding]
     entries: Sequence[tuple[StackId, Entry]]
     rule_diff: Sequence[str] = ()
+    scope: Sequence[str] = ()
     warnings: Sequence[str] = ()
     apply: Callable[[], ProposalResult] = field(repr=False)
 

@@ -5,7 +5,7 @@ from datetime import date, datetime
 from fnmatch import fnmatchcase
 
 from driftwarden.core.json_model import LenientModel
-from driftwarden.core.stacks import StackId
+from driftwarden.core.stacks import StackId, describe_stacks
 
 
 class Exclusion(LenientModel):
@@ -34,11 +34,7 @@ class Exclusion(LenientModel):
     @property
     def scope(self) -> str:
         """The patterns and the last day in words, such as `Shop-* in eu-west-1 until 2026-03-31`."""
-        text = self.stack
-        if self.region != "*":
-            text += f" in {self.region}"
-        if self.account != "*":
-            text += f" of account {self.account}"
+        text = describe_stacks(self.stack, account=self.account, region=self.region)
         if self.expires:
             text += f" until {self.expires}"
         return text

@@ -11,6 +11,7 @@ from driftwarden.core.construct_paths import contains_construct
 from driftwarden.core.findings import Suppression, SuppressionKind
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.stacks import StackId, describe_stacks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -20,6 +21,7 @@ class FileRule:
     Attributes:
         number: 1-based position among the file's rules of the same kind.
         line: Line number of the rule's TOML table header.
+        stack: A glob pattern for the stack's name. `account` and `region` are patterns too.
         location: The file's S3 URI or local path.
         conditions: Patterns that the live value must match, each with a path inside that value.
         added_by: See `Suppression`, also for `added_at`. Both are empty in a local file.
@@ -28,6 +30,8 @@ class FileRule:
     number: int
     line: int
     stack: str
+    account: str = "*"
+    region: str = "*"
     logical_id: str
     resource_type: str
     path: PropertyPath
@@ -38,6 +42,25 @@ class FileRule:
     conditions: tuple[tuple[PropertyPath, Any], ...] = field(default=(), hash=False)
     added_by: str = field(default="", compare=False)
     added_at: str = field(default="", compare=False)
+
+    @property
+    def applies_everywhere(self) -> bool:
+        """Whether the rule is limited to neither an account nor a region."""
+        return self.account == self.region == "*"
+
+    @property
+    def scope(self) -> str:
+        """The stacks that the rule applies to, such as `any stack` or `stacks named Shop in eu-west-1`."""
+        name = "any stack" if self.stack == "*" else f"stacks named {self.stack}"
+        return describe_stacks(name, account=self.account, region=self.region)
+
+    def matches_stack(self, stack: StackId) -> bool:
+        """Return whether the rule applies to a stack. An unknown account or region matches only `*`."""
+        return (
+            fnmatchcase(stack.name, self.stack)
+            and fnmatchcase(stack.account, self.account)
+            and fnmatchcase(stack.region, self.region)
+        )
 
     def matches_resource(self, record: ResourceState) -> bool:
         """Return whether the type and `logical_id` match. With a slash, the latter is a construct path."""
@@ -106,7 +129,7 @@ class SeverityRule(FileRule):
 class TrustedAccount(FileRule):
     """An entry of `trusted_accounts`: an account or organization that does not make a finding critical."""
 
-    account: str
+    trusted_id: str
     stack: str = "*"
     logical_id: str = "*"
     resource_type: str = "*"

@@ -6,6 +6,8 @@ A rule file is TOML, with one table per rule:
 
     [[ignore]]
     stack = "Shop-*"                        # optional; supports the wildcards `*` and `?`
+    account = "111122223333"                # optional
+    region = "eu-*"                         # optional; supports the same wildcards
     logical_id = "Cache"                    # or type = "AWS::ElastiCache::*"; at least one is required
     path = 'Parameters."rds.force_ssl"'     # includes nested paths; `*` matches within one segment
     value = "0"                             # optional; or `fields = { Name = "a*" }`, or `absent = true`
@@ -16,7 +18,7 @@ A rule file is TOML, with one table per rule:
     expires = 2026-03-31                    # optional; the last day on which the rule applies
 
     [[severity]]
-    type = "AWS::SQS::Queue"                # stack, logical_id, type and path as above; each is optional
+    type = "AWS::SQS::Queue"                # the keys from stack to path as above; each is optional
     rule = "D-QUEUE"                        # optional; only changes classified by this built-in rule
     level = "critical"                      # the new severity: critical, high, medium or low
     reason = "contains customer orders"
@@ -62,6 +64,8 @@ from driftwarden.core.text_files import decode_text
 from driftwarden.core.toml_file import find_line, parse_toml
 
 _CONDITION_KEYS = frozenset({"value", "fields", "absent"})
+_Account = Annotated[str, StringFormat(r"\d{12}|\*", "a 12-digit account id")]
+_Region = Annotated[str, StringFormat(r"[a-z0-9*?-]{1,32}", "a region or a pattern, such as `eu-*`")]
 
 
 class RuleAuthor(NamedTuple):
@@ -143,6 +147,8 @@ class _RuleTable(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
     stack: str = Field(default="*", min_length=1)
+    account: _Account = "*"
+    region: _Region = "*"
     logical_id: str = Field(default="*", min_length=1)
     resource_type: str = Field(default="*", alias="type", min_length=1)
     reason: Annotated[str, AfterValidator(_check_reason)]
@@ -209,8 +215,8 @@ class _ExcludeTable(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
     stack: str = Field(min_length=1, max_length=256)
-    account: Annotated[str, StringFormat(r"\d{12}|\*", "a 12-digit account id")] = "*"
-    region: Annotated[str, StringFormat(r"[a-z0-9*?-]{1,32}", "a region or a pattern, such as `eu-*`")] = "*"
+    account: _Account = "*"
+    region: _Region = "*"
     reason: Annotated[str, Field(max_length=1_000), AfterValidator(_check_reason)]
     expires: Annotated[str, BeforeValidator(lambda value: str(_parse_date(value)))] = ""
 
@@ -293,5 +299,5 @@ def _build_rules(file: _RuleFile, text: str, location: str) -> tuple[FileRule, .
 
     for number, account in enumerate(file.trusted_accounts, start=1):
         line = find_line(text, ("trusted_accounts",))
-        rules.append(TrustedAccount(number=number, line=line, location=location, account=account))
+        rules.append(TrustedAccount(number=number, line=line, location=location, trusted_id=account))
     return tuple(rules)

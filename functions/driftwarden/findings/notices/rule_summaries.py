@@ -45,14 +45,13 @@ def summarize_rule(rule: FileRule, redact: Callable[[str], str]) -> RuleSummary:
 
 def _format_sentence(rule: FileRule) -> str:
     if isinstance(rule, TrustedAccount):
-        return f"Do not rate an edit as critical just because it gives access to {rule.account}."
+        return f"Do not rate an edit as critical just because it gives access to {rule.trusted_id}."
 
     path = "any property" if rule.path in ((), ("*",)) else format_path(rule.path)
     resource = "any resource" if rule.logical_id == "*" else rule.logical_id
     if rule.resource_type != "*":
         resource += f" of type {rule.resource_type}"
-    stacks = "any stack" if rule.stack == "*" else f"stacks named {rule.stack}"
-    changes = f"changes to {path} of {resource} in {stacks}"
+    changes = f"changes to {path} of {resource} in {rule.scope}"
 
     sentence = f"Ignore {changes}"
     if isinstance(rule, SeverityRule):

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from fnmatch import fnmatchcase
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import OverrideCheck
 
 
-def create_override_check(rules: Sequence[FileRule], stack: str) -> OverrideCheck | None:
+def create_override_check(rules: Sequence[FileRule], stack: StackId) -> OverrideCheck | None:
     """Return the check for a stack's unexpired critical overrides, or None if it has none.
 
     Any of them counts, even if a later one sets the finding's severity.
@@ -23,7 +23,7 @@ def create_override_check(rules: Sequence[FileRule], stack: str) -> OverrideChec
     today = datetime.now(UTC).date()
     overrides = [rule for rule in rules if isinstance(rule, SeverityRule) and not rule.has_expired(today)]
     critical = [
-        rule for rule in overrides if rule.level is SeverityLevel.CRITICAL and fnmatchcase(stack, rule.stack)
+        rule for rule in overrides if rule.level is SeverityLevel.CRITICAL and rule.matches_stack(stack)
     ]
     if not critical:
         return None

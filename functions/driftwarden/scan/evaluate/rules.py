@@ -17,7 +17,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import date
-from fnmatch import fnmatchcase
 from typing import Final
 
 from driftwarden.core.difference import Difference
@@ -36,6 +35,7 @@ from driftwarden.core.model import NotComparedCause, ResourceState, StackState
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import FileRule, IgnoreRule, RuleUsage, SeverityRule
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.author import Author
 from driftwarden.scan.evaluate.acceptance_matching import AcceptanceMatcher, may_have_lost_attachment
 from driftwarden.scan.evaluate.ignore_matching import IgnoreMatcher
@@ -72,7 +72,8 @@ class RuleMatcher:
         self._find_author = find_author
         self._tool = find_managing_tool(state.ref)
 
-        stack_rules = [rule for rule in rules if fnmatchcase(state.ref.name, rule.stack)]
+        stack = StackId.from_ref(state.ref, account)
+        stack_rules = [rule for rule in rules if rule.matches_stack(stack)]
         self._ignore = [rule for rule in stack_rules if isinstance(rule, IgnoreRule) and not rule.by]
         self._author_rules = [rule for rule in stack_rules if isinstance(rule, IgnoreRule) and rule.by]
         self._overrides = [rule for rule in stack_rules if isinstance(rule, SeverityRule)]

@@ -78,7 +78,7 @@ class IgnoreOptions(ResponseOptions):
     "stack_pattern",
     default="",
     metavar="PATTERN",
-    help="With --by: apply the rule to all stacks that match, such as 'pr-*'.",
+    help="With --by: apply the rule to all stacks that match, such as 'pr-*', in every account and region.",
 )
 @click.option(
     "--max-severity",
@@ -87,7 +87,9 @@ class IgnoreOptions(ResponseOptions):
     help="Suppress nothing above this severity, even if the finding has become more severe since you were "
     "alerted.",
 )
-@click.option("--all-stacks", is_flag=True, help="Apply the rule to every stack.")
+@click.option(
+    "--all-stacks", is_flag=True, help="Apply the rule to every stack, in every account and region."
+)
 @click.option("--withdraw", is_flag=True, help="Remove the ignore rules that suppress these findings.")
 @response_options
 @deployment_option
@@ -99,7 +101,11 @@ def ignore(options: IgnoreOptions) -> int:
 
     The CLI shows which findings the rule would suppress, and asks for confirmation. For a low or medium
     finding, the rule suppresses any value of the property, up to the finding's severity. For a high or
-    critical finding, it suppresses only the current value.
+    critical finding, it suppresses only the current value. If that value is masked, use `accept` or --by
+    instead, because a rule cannot tell it from a later value.
+
+    A stored rule applies only to the finding's stack, in its account and region. A rule in a local file
+    (--ignore-file) applies to every stack of that name.
 
     With --all-stacks, the rule covers every resource of the same type. If the finding is a low or medium
     change of a tag, it covers that tag on resources of all types.
