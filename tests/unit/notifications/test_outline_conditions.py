@@ -406,6 +406,12 @@ def test_only_a_harmless_tag_of_a_group_is_offered_to_be_ignored_everywhere(
     assert ("Ignore this tag everywhere" in list_labels(alert)) is is_offered
 
 
+def test_tag_that_an_override_has_lowered_is_not_offered_to_be_ignored_everywhere() -> None:
+    tag = make_finding(LOW, path="Tags.Team")
+    lowered = replace(tag, severity=replace(tag.severity, built_in_level=HIGH))
+    assert "Ignore this tag everywhere" not in list_labels(build([NEW], [lowered], grouping="cause"))
+
+
 @pytest.mark.parametrize(
     ("alert_level", "finding_level", "is_offered"),
     [(HIGH, LOW, True), (CRITICAL, CRITICAL, False), (CRITICAL, LOW, False), (HIGH, CRITICAL, False)],

@@ -232,7 +232,7 @@ def _build_masked_error(session: CommandSession, item: SelectedFinding, finding:
     except NotAcceptableError as error:
         return UsageError(problem, f"`accept` cannot suppress it now either: {error}.", by_role)
     accept = ("driftwarden", "accept", item.id, "--reason", "intended change", *session.scan_arguments)
-    return UsageError(problem, f"To suppress only the current value, run `{shlex.join(accept)}`.", by_role)
+    return UsageError(problem, by_role, f"To suppress only the current value: {shlex.join(accept)}")
 
 
 def _describe_scope(rules: Sequence[IgnoreRule]) -> list[str]:
@@ -245,13 +245,14 @@ def _describe_scope(rules: Sequence[IgnoreRule]) -> list[str]:
 
     scopes = [*limited, *(f"{scope} in every account and region" for scope in wide)]
     advice = (
-        "To cover every stack, run `ignore` with `--all-stacks`. To cover only the stacks of the same name, "
-        "remove `account` or `region` from the stored rule, with `rules show` and `rules store`."
+        "To cover every stack, run `driftwarden ignore` with `--all-stacks`. To cover only the stacks of the "
+        "same name, remove `account` or `region` from the stored rule, with `rules show` and `rules store`."
     )
     if rules[0].by:
         option = shlex.join(("--stack", rules[0].stack))
         advice = (
-            f"To cover all accounts and regions, run `ignore` with `--stack PATTERN`, such as `{option}`."
+            "To cover all accounts and regions, run `driftwarden ignore` with a pattern of stack names, such "
+            f"as `{option}`."
         )
     return [f"{subject} only to {', and to '.join(scopes)}.", advice]
 

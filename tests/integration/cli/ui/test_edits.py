@@ -82,7 +82,8 @@ def test_rule_for_anyone_has_the_severity_of_the_chosen_value(shop: MemoryDeploy
     shop.edit_queue(role="ops", VisibilityTimeout=60, Policy=PUBLIC.replace("Allow", "Deny"))
     _high, medium = shop.scan()[0]["findings"]
     Browser().open_edit(medium["id"]).press("Preview rule", reason="tuned", by=[]).press("Add rule")
-    place = {"stack": "Shop", "logical_id": "Queue", "path": "VisibilityTimeout"}
+    stack = {"stack": "Shop", "account": "123456789012", "region": "us-east-1"}
+    place = {**stack, "logical_id": "Queue", "path": "VisibilityTimeout"}
     assert load_rules(shop) == [{**place, "max_severity": "medium", "reason": "tuned"}]
 
 

@@ -15,6 +15,7 @@ IGNORE = "Ignore changes to Tags.team of Jobs in any stack"
         (QUEUE, f"{IGNORE}."),
         (f"{QUEUE}value = 'data'", f"{IGNORE}, if the value is ***."),
         (f"{QUEUE}fields = {{ A = 1, B = 2 }}", f"{IGNORE}, if A is *** and B is ***."),
+        (f"{QUEUE}account = '444455556666'\nregion = 'eu-*'", f"{IGNORE} in eu-* of account 444455556666."),
         (f"{QUEUE}absent = true", f"{IGNORE}, if the value is absent."),
         (
             f"{QUEUE}by = 'Release'",
