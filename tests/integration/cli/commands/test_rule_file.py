@@ -506,14 +506,11 @@ class TestIgnoreCommand:
         with monkeypatch.context() as patch:
             patch.setenv("AWS_SECRET_ACCESS_KEY", secret := "planted-secret-" * 3)
             fleet.subscribe("Shop0", destination=secret)
-            fleet.edit("Shop1", Tags=[{"Key": "note", "Value": secret}])
             fleet.run()
-        high, low = (
-            run("ignore", list_findings()[name]["id"], "--reason", "archive", "--yes") for name in STACKS[:2]
-        )
-        assert "No rule was added" in high.err
-        assert "in 1 stack." in low.out and "also suppress later changes" in low.out
-        assert secret not in f"{high.output} {low.output} {fleet.account.objects}"
+        command = ("ignore", list_findings()["Shop0"]["id"], "--reason", "archive", "--yes")
+        refused, stored = run(*command), run(*command, "--by", "Archiver")
+        assert "No rule was added" in refused.err and "+by = 'Archiver'" in stored.out
+        assert secret not in f"{refused.output} {stored.output} {fleet.account.objects}"
 
     def test_rule_of_a_cdkd_stack_goes_to_its_state_bucket(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1

@@ -9,6 +9,7 @@ import pytest
 
 from tests.support.cli.printed_commands import find_command
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
+from tests.support.memory.tool_estate import build_queue
 from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import MemoryDeployment
 
@@ -60,6 +61,14 @@ def test_refusal_offers_no_acceptance_that_would_be_refused(shop: MemoryDeployme
     run("accept", finding, *CONFIRMED)
     error = " ".join(run("ignore", finding, *CONFIRMED).err.split())
     assert "`accept` cannot suppress it now either: it is already suppressed" in error
+
+
+def test_rule_for_a_less_severe_value_is_stored_with_a_warning(shop: MemoryDeployment) -> None:
+    shop.account.resources[build_queue("Shop")[1]]["tags"] = {"note": VALUE}
+    (finding,) = shop.scan()[0]["findings"]
+    result = run("ignore", finding["id"], *CONFIRMED)
+    assert "also suppress later changes" in result.out, result.err
+    assert list_roles(shop) == [""]
 
 
 def test_explain_and_the_ui_offer_no_rule(shop: MemoryDeployment) -> None:
