@@ -64,7 +64,7 @@ def test_refusal_offers_no_acceptance_that_would_be_refused(shop: MemoryDeployme
 
 
 def test_rule_for_a_less_severe_value_is_stored_with_a_warning(shop: MemoryDeployment) -> None:
-    shop.account.resources[build_queue("Shop")[1]]["tags"] = {"note": VALUE}
+    shop.account.resources[build_queue("Shop")[1]]["tags"] = {"note": "***"}  # A credential would be high.
     (finding,) = shop.scan()[0]["findings"]
     result = run("ignore", finding["id"], *CONFIRMED)
     assert "also suppress later changes" in result.out, result.err
