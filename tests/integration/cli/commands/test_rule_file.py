@@ -507,8 +507,10 @@ class TestIgnoreCommand:
             patch.setenv("AWS_SECRET_ACCESS_KEY", secret := "planted-secret-" * 3)
             fleet.subscribe("Shop0", destination=secret)
             fleet.run()
-        result = run("ignore", list_findings()["Shop0"]["id"], "--reason", "archive", "--yes")
-        assert "in 1 stack." in result.out and secret not in f"{result.output} {fleet.account.objects}"
+        command = ("ignore", list_findings()["Shop0"]["id"], "--reason", "archive", "--yes")
+        refused, stored = run(*command), run(*command, "--by", "Archiver")
+        assert "No rule was added" in refused.err and "+by = 'Archiver'" in stored.out
+        assert secret not in f"{refused.output} {stored.output} {fleet.account.objects}"
 
     def test_rule_of_a_cdkd_stack_goes_to_its_state_bucket(self, stack: WatchedStack) -> None:
         stack.live["Ssh"] = 1
