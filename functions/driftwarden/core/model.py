@@ -378,7 +378,13 @@ class LiveResource:
 
 @dataclass(frozen=True, slots=True)
 class DeletedResource:
-    """Read result: AWS confirmed that the resource does not exist."""
+    """Read result: AWS confirmed that the resource does not exist.
+
+    `parent` has the live properties that the read saw of the resource that contained it, such as the
+    remaining rules of a security group.
+    """
+
+    parent: Properties | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,8 +57,8 @@ def read_declared_type(context: ReadContext) -> ReadResult:
         else:
             properties = _read_properties(spec, context)
         return LiveResource(properties, context.policy_copies)
-    except ResourceDeletedError:
-        return DeletedResource()
+    except ResourceDeletedError as deleted:
+        return DeletedResource(deleted.parent)
     except NotAddressableError as missing:
         return UnsupportedResource(str(missing))
     except EmptyResponseError as empty:

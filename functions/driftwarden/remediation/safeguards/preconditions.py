@@ -16,7 +16,9 @@ from driftwarden.compare.differ.autoscaling import get_autoscaled_paths, is_elem
 from driftwarden.core.advice import RESTORE_BY_HAND
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
+from driftwarden.core.property_paths import get_value
 from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.permissions.write_permissions import uses_cloud_control
 from driftwarden.remediation.safeguards.shared_resources import find_conflicts
@@ -101,6 +103,8 @@ def _find_autoscaled(
     """Return a refusal, by name, for each property whose revert would overwrite an autoscaled value."""
     blockers = {}
     for pattern in get_autoscaled_paths(record, context):
+        if get_property(record.resource_type, pattern).spec.stops_at_zero and get_value(live, pattern) == 0:
+            continue  # A zero is drift only if the scaling does not allow it, so the scaling did not set it.
         is_scaled = partial(is_element_scaled, record, context, pattern)
         if pattern[0] in desired.drifted and _changes_scaled_value(desired.values, live, pattern, is_scaled):
             reason = (

@@ -38,6 +38,7 @@ from driftwarden.resources.spec.siblings import (
 )
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import becomes
 from driftwarden.resources.spec.writes import Write
 
 
@@ -189,7 +190,9 @@ SCALABLE_TARGET = ParentType(
     children=_TARGET_CHILDREN,
     properties={
         "MaxCapacity": Prop(
-            controlled_by=_accept_scheduled("MaxCapacity"), evidence="ScalableTargetAction reference"
+            titles=(("the target is scaled to zero", becomes(0, "0")),),
+            controlled_by=_accept_scheduled("MaxCapacity"),
+            evidence="ScalableTargetAction reference",
         ),
         "MinCapacity": Prop(
             controlled_by=_accept_scheduled("MinCapacity"), evidence="ScalableTargetAction reference"

@@ -6,6 +6,7 @@ from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.siblings import scaled_between
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.warnings import becomes
 
 COMPUTE_ENVIRONMENT = ResourceType(
     name="AWS::Batch::ComputeEnvironment",
@@ -15,6 +16,7 @@ COMPUTE_ENVIRONMENT = ResourceType(
             evidence="ComputeResource reference",
         ),
         "ComputeResources.Ec2Configuration": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "ComputeResources.MaxvCpus": Prop(titles=(("the environment cannot run jobs", becomes(0, "0")),)),
     },
 )
 

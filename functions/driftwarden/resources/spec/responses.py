@@ -10,7 +10,11 @@ from driftwarden.core.model import ABSENT
 
 
 class ResourceDeletedError(Exception):
-    """AWS reported that the resource does not exist."""
+    """AWS reported that the resource does not exist. See `DeletedResource` for `parent`."""
+
+    def __init__(self, parent: Mapping[str, Any] | None = None) -> None:
+        super().__init__()
+        self.parent = parent
 
 
 class NotAddressableError(Exception):

@@ -44,6 +44,7 @@ class ResourceScanResult:
         record: The resource's state, with the expected values as its baseline (see `expected.py`).
         findings: The redacted `differences`, in the same order.
         pending_differences: The differences that end when AWS applies its pending values (see `pending.py`).
+        live_parent: For a deleted resource, `DeletedResource.parent`.
         watched: The response fields that no template property describes.
         copies: For a policy with several targets, the result of comparing each copy, by target.
         duplicate_paths: The lists that differ only by children which are also reported as additions.
@@ -72,6 +73,7 @@ class ResourceScanResult:
     pending_differences: tuple[Difference, ...] = field(default=(), repr=False)
     resolved_baseline: ResolvedBaseline | None = field(default=None, repr=False)
     live: Properties | None = field(default=None, repr=False)
+    live_parent: Properties | None = field(default=None, repr=False)
     read_context: ReadContext | None = field(default=None, repr=False)
     children: ScannedChildren | None = field(default=None, repr=False)
     watched: WatchedValues | None = field(default=None, repr=False)

@@ -247,11 +247,12 @@ class ResourceScanner:
                     scanner = replace(self, context=context)
                     return scanner._build_result(record, resolved, properties, read_context)
                 return self._compare_copies(result, policy_copies, record, resolved, read_context)
-            case DeletedResource():
+            case DeletedResource(parent):
                 deletion = Difference(
                     path=(), kind=Kind.DELETED, expected_from=ExpectedFrom.TEMPLATE, revertible=False
                 )
-                return replace(build_uncompared_result(record, Outcome.DELETED), differences=(deletion,))
+                result = build_uncompared_result(record, Outcome.DELETED)
+                return replace(result, differences=(deletion,), live_parent=parent)
             case UnsupportedResource() if record.is_located_by_output:
                 return build_uncompared_result(record, Outcome.NOT_SUPPORTED, UNCERTAIN_LOCATION)
             case UnsupportedResource(reason):

@@ -306,4 +306,13 @@ RULES: Final = (
         level=SeverityLevel.MEDIUM,
         published="behaviour or cost differs",
     ),
+    BuiltinRule(
+        id="B-SIGNIN",
+        types="Cognito::UserPoolClient",
+        paths="AllowedOAuthFlows ExplicitAuthFlows",
+        when=triggers.undirected(triggers.becomes_unset, "an added flow is another way to sign in"),
+        level=SeverityLevel.HIGH,
+        title="a sign-in flow was removed",
+        consequence="users who depend on it cannot sign in",
+    ),
 )

@@ -172,6 +172,26 @@ RULES: Final = (
         title="the authorizer may accept different tokens",
     ),
     BuiltinRule(
+        id="P-API-JWT",
+        types="AppSync::*Api Cognito::IdentityPool",
+        paths="**.UserPoolId **.AwsRegion **.AppIdClientRegex **.Issuer **.ClientId **.AuthorizerUri "
+        "**.ProviderName DeveloperProviderName SupportedLoginProviders *ProviderARNs",
+        when=triggers.undirected(triggers.is_changed, "no issuer is safer by its name"),
+        level=SeverityLevel.HIGH,
+        title="different tokens may be accepted",
+    ),
+    # These types sign nobody in by default, so their first issuer only adds a check.
+    BuiltinRule(
+        id="P-API-JWT",
+        types="ElasticLoadBalancingV2::Listener* Elasticsearch::Domain OpenSearchService::Domain "
+        "SageMaker::Work*",
+        paths="**.*UserPool **.UserPool*Id **.UserPoolArn **.UserPoolDomain **.IdentityPoolId **.Issuer "
+        "**.ClientId **.Jwks* **.Idp",
+        when=triggers.undirected(triggers.is_replaced, "no issuer is safer by its name"),
+        level=SeverityLevel.HIGH,
+        title="different tokens may be accepted",
+    ),
+    BuiltinRule(
         id="P-GQL",
         types="AppSync::GraphQLApi",
         paths="**.AuthenticationType",

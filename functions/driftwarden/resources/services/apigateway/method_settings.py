@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
+from driftwarden.core.property_paths import iter_fields
 from driftwarden.resources.spec.converters import (
     to_camel_case,
 )
@@ -71,6 +72,15 @@ def _read_method_setting(declared: Mapping[str, Any], responses: Mapping[str, An
         if value is not None:
             setting[name] = value
     return setting
+
+
+def gains_zero_limit(live: Any, expected: Any) -> bool:
+    """Return whether more methods than expected have a throttling limit of zero, which admits no request."""
+    return _count_zero_limits(live) > _count_zero_limits(expected)
+
+
+def _count_zero_limits(settings: Any) -> int:
+    return sum(name.startswith("Throttling") and value in (0, "0") for name, value in iter_fields(settings))
 
 
 METHOD_SETTINGS: Final = {

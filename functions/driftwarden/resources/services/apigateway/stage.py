@@ -9,6 +9,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.services.apigateway.method_overrides import METHOD_OVERRIDES
 from driftwarden.resources.services.apigateway.method_settings import (
+    gains_zero_limit,
     read_method_settings,
     serialize_method_settings,
 )
@@ -128,6 +129,7 @@ STAGE = ParentType(
         "DocumentationVersion": Prop(write=_STAGE, unset=""),
         "MethodSettings": Prop(
             read=read_method_settings,
+            titles=(("the stage rejects requests", gains_zero_limit),),
             write=_STAGE,
             remove=_REMOVE_METHOD_SETTINGS,
             request_path="/",

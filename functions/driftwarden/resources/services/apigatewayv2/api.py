@@ -143,7 +143,8 @@ _STAGE = Write(
 
 # UpdateStage merges the default route settings, and a limit of 0 rejects all requests (cdkd's provider).
 _THROTTLING_LIMIT: Final = Prop(
-    refuse=RevertWarning("a stage's throttling limit cannot be unset", becomes_empty)
+    refuse=RevertWarning("a stage's throttling limit cannot be unset", becomes_empty),
+    titles=(("the stage rejects requests", becomes(0)),),
 )
 
 STAGE = ResourceType(

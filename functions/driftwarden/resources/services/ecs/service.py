@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.errors import ReadError, UpdateFailed
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.resources.services.applicationautoscaling import scaled_by
@@ -39,7 +39,9 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
 from driftwarden.resources.spec.versions import is_later_version
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, decreases
-from driftwarden.resources.spec.writes import Write
+from driftwarden.resources.spec.writes import Write, as_is
+
+_SCALING: Final = Call("DescribeScalableTargets", service="application-autoscaling", detects_deletion=False)
 
 
 def _get_replica_default(percent: int, service: Properties) -> Any:
@@ -118,19 +120,52 @@ def _check_service(update: CheckedUpdate) -> None:
 
 
 def _is_scaled(update: CheckedUpdate) -> bool:
-    resource = update.get("main.serviceArn").rpartition(":")[2]
+    """Return whether auto scaling can have set the live count.
+
+    It never sets a count below its minimum, and corrects such a count only when an alarm asks for more tasks
+    (ECS Developer Guide, "Automatically scale your Amazon ECS service").
+    """
+    minimum = _get_minimum(update.call_read(_SCALING.operation, _build_scaling_request(update)))
+    return minimum is not None and update.get("main.desiredCount", minimum) >= minimum
+
+
+def _read_count(context: ResourceRead) -> Any:
+    """Read the task count, but omit an undeclared zero that auto scaling allows.
+
+    The scaling is often set up in the console, so the stack's resources do not show its minimum.
+    """
+    count = context.get("main.desiredCount")
+    if count != 0 or "DesiredCount" in context.record.baseline:
+        return count
+    try:
+        response = context.call(_SCALING.operation, _build_scaling_request(context))
+    except ReadError as error:
+        if error.is_permanent:  # A role may predate this call. Nothing then excuses a fall to zero.
+            return count
+        raise
+    if _get_minimum(response) == 0:
+        return ABSENT
+    return count
+
+
+def _get_minimum(response: Mapping[str, Any]) -> int | None:
+    """Return the minimum task count of the service's scalable target, or None if it has no such target."""
+    return next((target.get("MinCapacity", 0) for target in response.get("ScalableTargets", ())), None)
+
+
+def _build_scaling_request(context: CheckedUpdate | ResourceRead) -> dict[str, Any]:
+    resource = context.get("main.serviceArn").rpartition(":")[2]
     if resource.count("/") == 1:
         # An older ARN lacks the cluster.
-        cluster = update.get("main.clusterArn").rpartition("/")[2]
+        cluster = context.get("main.clusterArn").rpartition("/")[2]
         name = resource.partition("/")[2]
         resource = f"service/{cluster}/{name}"
 
-    request = {
+    return {
         "ServiceNamespace": "ecs",
         "ResourceIds": [resource],
         "ScalableDimension": "ecs:service:DesiredCount",
     }
-    return bool(update.call_read("DescribeScalableTargets", request).get("ScalableTargets"))
 
 
 # Send one request, because each can start a deployment. Send only drifted fields, because resending the count
@@ -270,7 +305,7 @@ SERVICE = ResourceType(
             max_names=10,
         ),
     ),
-    update_read_calls=(Call("DescribeScalableTargets", service="application-autoscaling"),),
+    extra_read_calls=(_SCALING,),
     evidence="UpdateService reference",
     uncaptured=("VpcLatticeConfigurations",),
     creation_marker="createdAt",
@@ -319,12 +354,15 @@ SERVICE = ResourceType(
             wrap_in("Type"), response_path="deploymentController.type", empty={"Type": "ECS"}
         ),
         "DesiredCount": Prop(
+            read=_read_count,
+            serialize=as_is,
             titles=(("the service is scaled to zero tasks", becomes(0)),),
             write=_SERVICE,
             warn=RevertWarning(
                 "tasks are stopped to reach the lower desired count", decreases, restates=("B-ZERO",)
             ),
             autoscaled_by=scaled_by("ecs:service:DesiredCount", _is_service_target),
+            stops_at_zero=True,
             controlled_by=accept_if(_is_daemon_count),
             survives_deploy=_is_daemon_count,
             evidence="CreateService reference",

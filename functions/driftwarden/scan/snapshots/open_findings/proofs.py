@@ -166,12 +166,15 @@ class UnreportedFinding:
         """Return whether an undeclared live value is known to be right without an earlier read.
 
         That is so if it is the default, or if AWS or another resource manages it. Without a known default, an
-        absent, false or empty value is right too, unless only the snapshot knew the expected value.
+        absent, false or empty value is right too, unless only the snapshot knew the expected value. A count
+        of zero that stops the resource is never implied.
         """
         path = self.live.path
         value = self.live.value
         live = self.result.live or {}
         props = [get_property(self.finding.type, path[: depth + 1]) for depth in range(len(path))]
+        if value == 0 and props[-1].spec.stops_at_zero:
+            return False
         if self.finding.kind is Kind.ADDITION or any(map(is_externally_managed, props)):
             # The comparison found its owner, unless it merely matched cdkd's capture.
             return self.is_redeclared or not self._is_captured_by_cdkd

@@ -12,17 +12,18 @@ Stored secrets are hashed. `encoder.restore` puts the live value back wherever a
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
 from driftwarden.compare.declared.template import mark_unknown_values
+from driftwarden.compare.differ.autoscaling import is_in_scaling_range
 from driftwarden.compare.differ.objects import is_new_field
 from driftwarden.compare.differ.undeclared import is_generated_id
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.values.kms import is_resolved_alias
 from driftwarden.core.grouping import group_by
-from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
+from driftwarden.core.model import ABSENT, NO_OTHER_STACKS, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.properties.rules.context import ComparisonContext
@@ -73,6 +74,8 @@ class UndeclaredMerger:
             stored = [*stored, *(item for item in live if item not in unowned)]
         if is_object_list(declared) and not prop.is_resource_tags and _may_be_lists(stored, live):
             return self._merge_list(prop, stored, live, declared)
+        if prop.spec.stops_at_zero and isinstance(stored, int) and self._keeps_count(prop, stored, live):
+            return stored
         if prop.path and (prop.is_resource_tags or is_externally_managed(prop)):
             return live
 
@@ -83,6 +86,21 @@ class UndeclaredMerger:
         if isinstance(live, Mapping) and isinstance(stored, Mapping):
             return self._merge_fields(prop, stored, live, {})
         return self.encoder.restore(stored, live)
+
+    def _keeps_count(self, prop: PropertyContext, stored: int, live: Any) -> bool:
+        """Return whether the stored count stays expected, instead of following the live count.
+
+        It stays if the live count is zero, so that the fall is reported. It also stays while the stack's own
+        auto scaling moves the count. The comparison accepts such a count, and following it would make most
+        scans write the snapshot.
+        """
+        if live == 0:
+            return True
+        own_stack = replace(self.context, other_stacks=NO_OTHER_STACKS)
+        return stored > 0 and all(
+            is_in_scaling_range(self.record, own_stack, prop.schema_path, count, None)
+            for count in (stored, live)
+        )
 
     def _merge_fields(
         self, prop: PropertyContext, stored: Any, live: Properties, declared: Properties

@@ -119,7 +119,7 @@ def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) ->
 
     Tags have no defaults, so an added one is found without a snapshot. A list in which the template declares
     objects is kept even if other resources add to it, so that the undeclared fields of those objects are
-    watched.
+    watched. So is a count whose fall to zero would stop the resource.
     """
     kept = {}
     for name, value in values.items():
@@ -127,7 +127,7 @@ def _drop_managed(parent: PropertyContext, values: Properties, declared: Any) ->
         template = get_value(declared, (name,))
         if prop.is_resource_tags:
             continue
-        if not is_object_list(template) and is_externally_managed(prop):
+        if is_externally_managed(prop) and not (is_object_list(template) or prop.spec.stops_at_zero):
             continue
         if isinstance(value, Mapping):
             kept[name] = _drop_managed(prop, value, template)
