@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
+from driftwarden.resources.services.ecs.service import SERVICE
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.tool_estate import MemoryAccount, build_service
 from tests.support.scan.captures import SOURCES, WatchedResource
@@ -64,19 +65,8 @@ class Shop(MemoryAccount):
 
     @property
     def snapshot_key(self) -> str:
-        (key,) = (
-            key
-            for key, body in self.objects.items()
-            if b"undeclaredValues" in body or key.startswith("snapshots/")
-        )
+        (key,) = (key for key in self.objects if key.startswith("snapshots/") and key.endswith(".json"))
         return key
-
-    def forget_count(self) -> None:
-        """Make the snapshot that of 0.13.0, which stored no count."""
-        text = json.dumps(json.loads(self.objects[self.snapshot_key]))
-        older = text.replace('"DesiredCount": 2, ', "").replace(', "DesiredCount": 2', "")
-        assert older != text
-        self.objects[self.snapshot_key] = older.encode()
 
 
 @pytest.fixture
@@ -99,14 +89,15 @@ def test_fall_to_zero_stays_open_until_the_service_runs_again(shop: Shop, minimu
 
 def test_finding_stays_open_if_the_snapshot_is_lost(shop: Shop) -> None:
     assert shop.scale(2, 0) == STOPPED
-    del shop.objects[shop.snapshot_key]
+    key = shop.snapshot_key
+    del shop.objects[key], shop.objects[f"{key}.backup"]
     shop.scale(0, 0)
     assert shop.status != 0
     shop.scale(2)
     assert shop.status == 0
 
 
-def test_stack_update_does_not_hide_an_earlier_stop(shop: Shop) -> None:
+def test_stack_update_does_not_explain_a_stop(shop: Shop) -> None:
     shop.scale(2)
     shop.release(EnableECSManagedTags=True)
     assert shop.scale(0) == STOPPED
@@ -148,8 +139,9 @@ def test_service_that_was_first_seen_stopped_is_watched_once_it_runs(shop: Shop)
 
 @pytest.mark.parametrize("error", ["", "AccessDeniedException"])
 def test_upgrade_is_quiet_for_a_stopped_service_and_reports_its_next_stop(shop: Shop, error: str) -> None:
-    shop.scale(2)
-    shop.forget_count()
+    # 0.13.0 stored no count. The declaration is frozen, so its attributes are patched directly.
+    with patch.dict(vars(SERVICE.properties["DesiredCount"]), stops_at_zero=False):
+        shop.scale(2)
     shop.scaling_error = error
     assert (shop.scale(0, 0), shop.status) == ([], 0)
     assert shop.scale(2, 0) == STOPPED

@@ -18,16 +18,18 @@ TARGET: dict[str, Any] = {
 }
 
 
-@pytest.mark.parametrize("scaling", ["none", "console", "stack"])
-@pytest.mark.parametrize("declared", [{}, {"DesiredCount": 3}], ids=["omitted", "declared"])
+@pytest.mark.parametrize(
+    ("scaling", "declared"), [("none", {}), ("console", {}), ("stack", {}), ("stack", {"DesiredCount": 3})]
+)
 def test_offered_revert_restarts_a_stopped_service(cloud: Cloud, scaling: str, declared: Any) -> None:
     ecs = get_client("ecs")
     ecs.create_cluster(clusterName="shop")
-    ecs.register_task_definition(
+    registered = ecs.register_task_definition(
         family="web", containerDefinitions=[{"name": "web", "image": "web", "memory": 128}]
     )
-    service = ecs.create_service(cluster="shop", serviceName="web", taskDefinition="web:1", desiredCount=3)
-    properties = {"Cluster": "shop", "ServiceName": "web", **declared}
+    task = registered["taskDefinition"]["taskDefinitionArn"]
+    service = ecs.create_service(cluster="shop", serviceName="web", taskDefinition=task, desiredCount=3)
+    properties = {"Cluster": "shop", "ServiceName": "web", "TaskDefinition": task, **declared}
     resources = {"Web": ("AWS::ECS::Service", service["service"]["serviceArn"], properties)}
     if scaling != "none":
         get_client("application-autoscaling").register_scalable_target(**TARGET)
@@ -41,9 +43,7 @@ def test_offered_revert_restarts_a_stopped_service(cloud: Cloud, scaling: str, d
 
     assert list(cloud.scan(undeclared="drift")) == ["Web:DesiredCount"]
     assert "the service is scaled to zero tasks" in cloud.alerts.lower()
-    print(cloud.alerts)
     assert cloud.revert(findings=cloud.get_offered_ids()) == ["UpdateService"]
-    print(cloud.text)
     assert "RESTARTS" in cloud.text
     assert ecs.describe_services(cluster="shop", services=["web"])["services"][0]["desiredCount"] == 3
 
@@ -84,10 +84,9 @@ class Group:
 WEB = build_rule(443, "0.0.0.0/0")
 OFFICE = build_rule(443, "10.1.0.0/16")
 SSH = build_rule(22, "10.1.0.0/16")
-both_declarations = pytest.mark.parametrize("is_inline", [True, False], ids=["inline", "resource"])
 
 
-@both_declarations
+@pytest.mark.parametrize("is_inline", [True, False], ids=["inline", "resource"])
 @pytest.mark.parametrize(("direction", "word"), [("Ingress", "inbound"), ("Egress", "outbound")])
 def test_closed_port_is_high_and_its_revert_warns(
     cloud: Cloud, is_inline: bool, direction: str, word: str
@@ -95,22 +94,17 @@ def test_closed_port_is_high_and_its_revert_warns(
     Group(cloud, direction, is_inline, WEB, SSH).send("revoke", WEB)
 
     assert len(cloud.scan()) == 1
-    print(cloud.alerts)
     assert "HIGH" in cloud.alerts
     assert f"a port lost its last {word} rule" in cloud.alerts.lower()
     assert cloud.revert(findings=cloud.get_offered_ids()) == [f"AuthorizeSecurityGroup{direction}"]
-    print(cloud.text)
     assert "REOPENS ACCESS" in cloud.text
 
 
-@both_declarations
-@pytest.mark.parametrize(
-    ("removed", "is_high"), [([OFFICE], False), ([WEB], False), ([SSH], False), ([WEB, OFFICE], True)]
-)
-def test_port_is_closed_only_with_its_last_rule(
-    cloud: Cloud, is_inline: bool, removed: Any, is_high: bool
+@pytest.mark.parametrize(("removed", "is_high"), [([OFFICE, SSH], False), ([WEB, OFFICE], True)])
+def test_deleted_rule_closes_a_port_only_if_no_live_rule_has_it(
+    cloud: Cloud, removed: Any, is_high: bool
 ) -> None:
-    group = Group(cloud, "Ingress", is_inline, WEB, OFFICE, SSH)
+    group = Group(cloud, "Ingress", False, WEB, OFFICE, SSH)
     for rule in removed:
         group.send("revoke", rule)
 

@@ -169,6 +169,36 @@ RECOVERY = "PointInTimeRecoverySpecification"
             {"DistributionConfig": {"Enabled": False}},
             "the distribution is disabled",
         ),
+        (
+            "ApiGateway::Stage",
+            {"MethodSettings": [{"HttpMethod": "*", "ResourcePath": "/*", "ThrottlingRateLimit": 10}]},
+            {"MethodSettings": [{"HttpMethod": "*", "ResourcePath": "/*", "ThrottlingRateLimit": 0.0}]},
+            "the stage rejects requests",
+        ),
+        (
+            "ApiGatewayV2::Stage",
+            {"DefaultRouteSettings": {"ThrottlingBurstLimit": 10}},
+            {"DefaultRouteSettings": {"ThrottlingBurstLimit": 0}},
+            "the stage rejects requests",
+        ),
+        (
+            "Batch::ComputeEnvironment",
+            {"ComputeResources": {"MaxvCpus": 16}},
+            {"ComputeResources": {"MaxvCpus": 0}},
+            "the environment cannot run jobs",
+        ),
+        (
+            "ApplicationAutoScaling::ScalableTarget",
+            {"MaxCapacity": 6},
+            {"MaxCapacity": 0},
+            "the target is scaled to zero",
+        ),
+        (
+            "Cognito::UserPoolClient",
+            {"ExplicitAuthFlows": ["ALLOW_USER_SRP_AUTH", "ALLOW_REFRESH_TOKEN_AUTH"]},
+            {"ExplicitAuthFlows": ["ALLOW_REFRESH_TOKEN_AUTH"]},
+            "a sign-in flow was removed",
+        ),
         ("DynamoDB::Table", build_table("customer"), build_table(), "an index was deleted"),
         ("DynamoDB::GlobalTable", build_table("a", "b"), build_table("a"), "an index was deleted"),
         ("DynamoDB::Table", build_table(), build_table("customer"), "an index was added"),
@@ -182,3 +212,32 @@ RECOVERY = "PointInTimeRecoverySpecification"
 )
 def test_each_finding_of_an_edit_says_what_happened(kind: str, declared: Any, live: Any, title: str) -> None:
     assert {build_summary(finding).title for finding in scan(kind, declared, live)} == {title}
+
+
+def trust(*principals: Any, **fields: Any) -> list[dict[str, Any]]:
+    return [
+        {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": item, **fields} for item in principals
+    ]
+
+
+LAMBDA = {"Service": "lambda.amazonaws.com"}
+EC2 = {"Service": "ec2.amazonaws.com"}
+
+
+@pytest.mark.parametrize(
+    ("declared", "live", "loss"),
+    [
+        (trust(LAMBDA), trust(EC2), " instead of lambda.amazonaws.com"),
+        (trust(LAMBDA), trust(LAMBDA, EC2), ""),
+        (
+            trust(LAMBDA),
+            trust(EC2) + trust(LAMBDA, Condition={"StringEquals": {"aws:SourceAccount": OWN}}),
+            "",
+        ),
+        (trust({"Service": "see https://example.com"}), trust(EC2), ""),
+    ],
+)
+def test_title_names_who_lost_a_role(declared: Any, live: Any, loss: str) -> None:
+    kind, name = TRUST
+    (finding,) = scan(kind, {name: {"Statement": declared}}, {name: {"Statement": live}})
+    assert build_summary(finding).title == f"ec2.amazonaws.com may now assume this role{loss}"

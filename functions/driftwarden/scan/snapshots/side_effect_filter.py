@@ -23,6 +23,7 @@ from driftwarden.core.property_paths import overlaps
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
 from driftwarden.findings.model.history import FindingHistory
+from driftwarden.properties.rules.elements import get_property
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
 from driftwarden.scan.resource.rating import DifferenceRater
@@ -127,10 +128,13 @@ class SideEffectFilter:
     def _may_be_derived(self, result: ResourceScanResult, change: Difference) -> bool:
         """Return whether AWS could have made this change on its own, as a result of a stack update.
 
-        We never assume that for a function's code, a secret, a field that another resource sets, or a
-        high-severity change that weakens a protection. The caller rules out critical changes.
+        We never assume that for a function's code, a secret, a field that another resource sets, a count
+        that fell to zero, or a high-severity change that weakens a protection. The caller rules out critical
+        changes.
         """
         if change.path == (CODE_HASH,) or is_hashed([change.expected, change.live]):
+            return False
+        if get_property(result.record.resource_type, change.path).spec.stops_at_zero:
             return False
         field = result.watched and result.watched.fields.get(str(change.path[0]))
         if field and field.owned_by:
