@@ -152,6 +152,10 @@ _CODED_RULES: Final = {
         "Something is attached to the resource. Its kind sets the severity and reason",
     ),
     "ADD-PUBLIC": (_ANY, "An added child is public"),
+    "B-SG-CLOSED": (
+        _GROUP,
+        "A rule is removed, and no live rule has its ports. SSH, RDP and ICMP are exempt",
+    ),
     "B-SG-OUT": (_GROUP, "A group that declares no outbound rules has others in place of EC2's default rule"),
     "B-SIZE": (_ANY, "A number grows or shrinks 50-fold, or goes from 0 to 1,000. Exempt as for `B-ZERO`"),
     "B-ZERO": (
@@ -192,7 +196,10 @@ _CODED_RULES: Final = {
     "P-SG-OUT": (_GROUP, "An outbound rule is added or widened"),
     "P-SG-RISK": (_GROUP, "A database, directory or administration port is opened to the internet"),
     "P-SG-WEB": (_GROUP, "Port 80 or 443 is opened to the internet. Medium if the group was public"),
-    "P-SG-WIDE": (_GROUP, "A rule admits other private sources. Low if rules are removed or narrowed"),
+    "P-SG-WIDE": (
+        _GROUP,
+        "A rule admits other private sources. Low if rules are narrowed, or removed without closing a port",
+    ),
     "S-PLAINTEXT": (_ANY, "A change that is otherwise below high adds a credential that reports would mask"),
     "S-ROTATED": (_ANY, "The live value is an earlier version of the referenced secret"),
     "U-CREATED": (_ANY, "A new unmanaged resource has no critical value"),

@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
-from driftwarden.resources.services.ecs.service import SERVICE
+from driftwarden.resources.spec.prop import Prop
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.tool_estate import MemoryAccount, build_service
 from tests.support.scan.captures import SOURCES, WatchedResource
@@ -139,8 +139,7 @@ def test_service_that_was_first_seen_stopped_is_watched_once_it_runs(shop: Shop)
 
 @pytest.mark.parametrize("error", ["", "AccessDeniedException"])
 def test_upgrade_is_quiet_for_a_stopped_service_and_reports_its_next_stop(shop: Shop, error: str) -> None:
-    # 0.13.0 stored no count. The declaration is frozen, so its attributes are patched directly.
-    with patch.dict(vars(SERVICE.properties["DesiredCount"]), stops_at_zero=False):
+    with patch.object(Prop, "stops_at_zero", new=False):  # 0.13.0 stored no count.
         shop.scale(2)
     shop.scaling_error = error
     assert (shop.scale(0, 0), shop.status) == ([], 0)
