@@ -37,6 +37,7 @@ CONDITIONAL_CALLS = {
     ("AWS::EC2::SecurityGroupIngress", "DescribeSecurityGroupRules"): "the group is searched instead",
     ("AWS::EC2::VPC", "DescribeNetworkAcls"): "only if a template refers to the default network ACL",
     ("AWS::EC2::VPC", "DescribeSecurityGroups"): "only if a template refers to the default security group",
+    ("AWS::ECS::Service", "DescribeScalableTargets"): "only for an undeclared count of zero",
     ("AWS::EMR::Cluster", "ListInstanceFleets"): "only if the cluster has fleets instead of groups",
     ("AWS::FSx::FileSystem", "DescribeVolumes"): "only if the template configures the root volume",
     ("AWS::IAM::Policy", "GetGroupPolicy"): "only if no role has the policy",

@@ -177,13 +177,13 @@ def test_reverts_unscaled_desired_count(containers: Containers) -> None:
     assert calls == [("UpdateService", request)]
 
 
-def scale(containers: Containers) -> None:
+def scale(containers: Containers, minimum: int = 1) -> None:
     """Let Application Auto Scaling set the count of the service, from outside of the stack."""
     containers.sandbox.client("application-autoscaling").register_scalable_target(
         ServiceNamespace="ecs",
         ResourceId="service/shop/web",
         ScalableDimension="ecs:service:DesiredCount",
-        MinCapacity=1,
+        MinCapacity=minimum,
         MaxCapacity=9,
     )
 
@@ -199,6 +199,14 @@ def test_scaled_desired_count_is_never_sent(containers: Containers) -> None:
     assert "Application Auto Scaling" in plan.refused[0].reason
     containers.sandbox.revert(plan)
     assert not any("desiredCount" in request for _, request in containers.sandbox.calls)
+
+
+def test_zero_that_auto_scaling_allows_is_never_reverted(containers: Containers) -> None:
+    containers.record_service()
+    scale(containers, minimum=0)
+    containers.update(desiredCount=0)
+
+    assert "Application Auto Scaling" in containers.sandbox.plan().refused[0].reason
 
 
 def test_tag_drift_sends_no_count(containers: Containers) -> None:

@@ -140,8 +140,9 @@ def make_scaled_service(count: int) -> tuple[dict[str, Any], list[ResourceState]
     return {"Cluster": "main", "ServiceName": "subject", "DesiredCount": count}, [target]
 
 
-def test_count_outside_the_scaling_range_is_refused() -> None:
-    live, siblings = make_scaled_service(0)
+@pytest.mark.parametrize("count", [1, 11])
+def test_running_count_outside_the_scaling_range_is_refused(count: int) -> None:
+    live, siblings = make_scaled_service(count)
     planned = expect_refusal(
         plan_subject("AWS::ECS::Service", live, observed={**live, "DesiredCount": 4}, siblings=siblings)
     )
