@@ -161,6 +161,7 @@ _CODED_RULES: Final = {
     "C-TAGABAC": (_ANY, "A tag changes that a policy or backup selection of the stack depends on"),
     "C-TEXT": (_GROUP, "Only a description or a redundant rule changes"),
     "D-LIFE": ("`S3::Bucket`", "A lifecycle rule that deletes is enabled, or gets a wider filter"),
+    "D-NAME": ("`S3::Bucket`", "The bucket was deleted, and another account has a bucket of that name"),
     "D-RETENTION": (_ANY, "No rule applies, and a period is cut to one unit or to a twentieth"),
     "G-ACCESS": (_ANY, "No rule applies, and an entry of an access list is added or replaced"),
     "G-CODE": (_ANY, "No rule applies, and a command, script or image is added or replaced"),

@@ -378,7 +378,13 @@ class LiveResource:
 
 @dataclass(frozen=True, slots=True)
 class DeletedResource:
-    """Read result: AWS confirmed that the resource does not exist."""
+    """Read result: AWS confirmed that the resource does not exist.
+
+    Attributes:
+        is_name_taken: Whether another account now has a resource of that name.
+    """
+
+    is_name_taken: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

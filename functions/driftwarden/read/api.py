@@ -32,6 +32,7 @@ from driftwarden.read.children import ChildReadContext
 from driftwarden.read.cloud_control import read_with_cloud_control
 from driftwarden.read.context import ReadContext
 from driftwarden.read.engine import build_read_failure, read_declared_type, refresh_main_response
+from driftwarden.read.ownership import read_if_own
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.resources.cloud_control import SERVICE as CLOUD_CONTROL_SERVICE
 from driftwarden.resources.registry import find_parent_type, get_declaration, select_reader
@@ -121,9 +122,9 @@ def _run_reader(context: ReadContext) -> ReadResult:
         )
     try:
         if context.spec.service == CLOUD_CONTROL_SERVICE:
-            result = read_with_cloud_control(context)
+            result = read_if_own(context, read_with_cloud_control)
         else:
-            result = read_declared_type(context)
+            result = read_if_own(context, read_declared_type)
         if isinstance(result, LiveResource):
             _read_pending_changes(context, result.properties)
         return _add_defined_children(result, context)

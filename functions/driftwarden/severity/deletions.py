@@ -56,6 +56,15 @@ DELETION_RULES: Final = {
 }
 """By type patterns. The first match applies."""
 
+BUCKET_NAME_TAKEN: Final = build_severity(
+    "D-NAME",
+    SeverityLevel.CRITICAL,
+    Wording(
+        title="another account took the bucket's name",
+        consequence="clients that still use the name may send their data to that account",
+    ),
+)
+
 
 def classify_deletion(resource_type: str, declared: Properties | None = None) -> Severity:
     """Return the severity of deleting a resource of this type. `declared` are its properties, if known."""

@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from driftwarden.core.model import ABSENT, PropertyPath
-from driftwarden.core.property_paths import get_value
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
+from driftwarden.core.property_paths import get_value, iter_leaves
 from driftwarden.properties.rules.elements import get_property
 from driftwarden.properties.rules.properties import PropertyContext
 
@@ -39,7 +39,9 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
         value = live
         is_unset = live == ""
 
-    if is_unset and not prop.shape.required:
+    # An empty list must be declared if AWS would choose the elements, as for a database's default grants.
+    is_empty_by_choice = live == [] and _get_other_initial_value(prop, live) is UNKNOWN
+    if is_unset and not prop.shape.required and not is_empty_by_choice:
         return ABSENT
     return value
 
@@ -66,7 +68,41 @@ def _means_unset(prop: PropertyContext, live: Any) -> bool:
         return False
     if prop.name == "ProvisionedThroughput" and isinstance(live, Mapping):
         return not any(live.values())  # DynamoDB returns zeros for an on-demand table or index.
-    return bool(live == prop.spec.empty and prop.get_default() in (ABSENT, live))
+    is_empty = live == prop.spec.empty and prop.get_default() in (ABSENT, live)
+    return bool(is_empty and _get_other_initial_value(prop, live) is ABSENT)
+
+
+def _get_other_initial_value(prop: PropertyContext, live: Any) -> Any:
+    """Return the value that AWS sets if a template omits the property, or ABSENT if it means `live`.
+
+    For example, a bucket whose template omits Block Public Access gets all four settings. The result is
+    UNKNOWN if AWS chooses the value.
+    """
+    # These values only stand for "not returned" (see `Prop.initial_value`).
+    is_placeholder = live == prop.spec.empty and (prop.spec.is_empty_placeholder or live in ("", [], {}))
+    initial = prop.get_initial_value()
+    if is_placeholder or initial == live:
+        return ABSENT
+    return initial
+
+
+def find_undeclarable_block(resource_type: str, live: Properties, path: PropertyPath) -> PropertyPath:
+    """Return the part of `path` that is empty in AWS, although AWS fills it for a template without it.
+
+    For example, no template describes a security group without outbound rules: EC2 adds a rule that allows
+    all traffic. The result is () if there is no such part.
+    """
+    for block in (*list_parents(path), path):
+        value = get_value(live, block)
+        if isinstance(value, Mapping | list) and _has_no_content(value):
+            initial = _get_other_initial_value(get_property(resource_type, block), value)
+            if initial not in (ABSENT, UNKNOWN) and not _has_no_content(initial):
+                return block
+    return ()
+
+
+def _has_no_content(value: Any) -> bool:
+    return not any(iter_leaves(value))
 
 
 def find_unset_block(resource_type: str, live: Any, path: PropertyPath) -> PropertyPath:

@@ -19,6 +19,7 @@ from driftwarden.core.property_paths import iter_leaves, iter_strings
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unknown_values import contains_unknown, has_masked
 from driftwarden.keep.text.refusal import Refusal
+from driftwarden.keep.values.declared_values import find_undeclarable_block
 from driftwarden.properties.rules.elements import get_property, has_unordered_elements
 from driftwarden.resources.registry import get_declaration, list_watched_names
 from driftwarden.scan.resource.code import CODE_HASH
@@ -150,6 +151,11 @@ def _check_declarable(item: KeepCandidate) -> None:
         raise Refusal("The value comes from the resource's definition document", "Edit that document")
     if prop.read_only or difference.path[0] not in prop.rules.schema.root.properties:
         raise Refusal("No property of the resource declares this value", "Accept or revert the change")
+    if block := find_undeclarable_block(finding.resource_type, item.result.live or {}, difference.path):
+        raise Refusal(
+            f"{format_path(block)} is now empty, but AWS sets a default if a template declares no value",
+            "Manually declare a value that has the same effect, or accept or revert the change",
+        )
 
 
 def check_variables(item: KeepCandidate, remove_identifiers: Callable[[str], str]) -> None:

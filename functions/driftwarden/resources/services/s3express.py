@@ -10,6 +10,7 @@ from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.s3 import rules
 from driftwarden.resources.services.s3.bucket_reads import build_bucket_call
+from driftwarden.resources.services.s3.owner import ANY_BUCKET, OWN_BUCKET
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.comparison import KeyedList
@@ -42,7 +43,9 @@ _NAME_PARTS: Final = 3
 
 
 def _build_optional_call(operation: str, name: str, result_path: str, action: str, *codes: str) -> Call:
-    return build_bucket_call(operation, name, result_path, codes, optional=(name,), action=action)
+    return build_bucket_call(
+        operation, name, result_path, codes, params=ANY_BUCKET, optional=(name,), action=action
+    )
 
 
 def _read_data_redundancy(context: ResourceRead) -> Any:
@@ -75,7 +78,8 @@ DIRECTORY_BUCKET = ParentType(
     service="s3",
     not_found_codes=("404", "NoSuchBucket"),
     calls=(
-        Call("HeadBucket", {"Bucket": "{id}"}, action="s3express:CreateSession"),
+        # Most other operations reject ExpectedBucketOwner for a directory bucket (S3 API Reference).
+        Call("HeadBucket", OWN_BUCKET, action="s3express:CreateSession"),
         Call("GetCallerIdentity", service="sts", result_key="caller"),
         build_tags_call(
             "ListTagsForResource",
@@ -109,6 +113,7 @@ DIRECTORY_BUCKET = ParentType(
             "ListBucketMetricsConfigurations",
             "MetricsConfigurations",
             "MetricsConfigurationList",
+            params=ANY_BUCKET,
             when=stack_expects("MetricsConfigurations"),
             action="s3express:GetMetricsConfiguration",
         ),

@@ -148,6 +148,8 @@ class ChildCollection:
             Where additions count as drift, its added elements are reported only as additions.
         skip_reason: Given the parent's declared properties, returns why implicit children cannot be told from
             additions, or an empty string. The parent is then reported as partly compared.
+        covers: Given the parent's declared properties, returns the names of those that AWS does not return,
+            but whose every edit adds a child. They are no gap if the collection is scanned.
         is_optional: Whether a rejected request is a gap that does not make the scan incomplete, and the
             children that exist at an upgrade are adopted. Set it for every collection that a release adds.
         is_costly: Whether `drift --all` and a fleet's partial scans omit it, to save requests.
@@ -177,6 +179,7 @@ class ChildCollection:
     unless_reported: str = ""
     inline_list: str = ""
     skip_reason: Callable[[Properties], str] | None = None
+    covers: Callable[[Properties], tuple[str, ...]] = lambda _: ()
     is_optional: bool = False
     is_costly: bool = False
     as_declared: Callable[[ResourceState, list[Child]], Iterable[ResourceState]] | None = None

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Any
 
+from driftwarden.core.answer import Answer
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.protocols import ResourceRead
 
@@ -81,6 +82,21 @@ class Call:
     service: str = ""
     action: str = ""
     dependent_actions: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OwnerCheck:
+    """How to tell whether another account has taken the name of a deleted resource.
+
+    Attributes:
+        is_own: Answers no only if the name is in use, and not by the stack's account. It can raise ReadError.
+        calls: The calls that `is_own` makes. They add no IAM action to the policies of the type.
+        applies: Whether the stack's account must be the owner.
+    """
+
+    is_own: Callable[[ResourceRead], Answer]
+    calls: tuple[Call, ...]
+    applies: Callable[[ResourceRead], bool] = lambda _: True
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
-from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.reads import Call, OwnerCheck
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.watched import CREATION_MARKER, WatchedField, watch_creation
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, Recreation, order_writes
@@ -73,6 +73,8 @@ class ResourceType:
         cloud_control_if: Properties with which a CloudFormation resource needs Cloud Control to be read.
         not_found_codes: Error codes that mean the resource does not exist. Write an ambiguous code as `Code:
             message prefix`.
+        owner_check: For a type whose names are shared by all accounts. Its `calls` and `writes` must name the
+            expected owner.
         optional_read: Why a denied read is a permanent gap rather than a failure.
         non_schema_fields: The watched fields by name: those that a person can edit, but that are not in
             the schema (see `watched.py`). With Cloud Control, the properties are under `model`.
@@ -155,6 +157,7 @@ class ResourceType:
     pending: PendingValues | None = None
     cloud_control_if: tuple[str, ...] = ()
     not_found_codes: tuple[str, ...] = ()
+    owner_check: OwnerCheck | None = None
     optional_read: str = ""
     non_schema_fields: Mapping[str, WatchedField] = field(default_factory=dict)
     creation_marker: str = ""

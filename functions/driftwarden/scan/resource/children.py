@@ -100,11 +100,14 @@ def scan_children(
     # Skip a collection if the property that also holds it has a finding, or if it cannot be compared.
     reported = {item.path[0] for item in result.differences if not item.suppression}
     skipped = {gap.path for gap in result.resource.gaps}
+    covered: set[PropertyPath] = set()
     for collection in parent_type.children:
         if collection.is_costly and children.read.omits_costly_reads:
             children.abridged.add(collection.name)
         elif collection.unless_reported not in reported and (collection.name,) not in skipped:
             _CollectionScan(collection, children, context).run()
+            covered.update((name,) for name in collection.covers(children.read.properties))
+    gaps = tuple(gap for gap in result.resource.gaps if gap.path not in covered)
 
     # A list such as a role's `Policies` can show the same edit as the additions do.
     duplicates = _find_duplicates(children, parent_type.children)
@@ -121,7 +124,7 @@ def scan_children(
         duplicates = frozenset()  # The list may have an addition that was not listed.
     return replace(
         result,
-        resource=_add_gaps(children, result.resource),
+        resource=_add_gaps(children, replace(result.resource, gaps=gaps)),
         differences=tuple(differences),
         children=children,
         duplicate_paths=duplicates,

@@ -247,9 +247,13 @@ class ResourceScanner:
                     scanner = replace(self, context=context)
                     return scanner._build_result(record, resolved, properties, read_context)
                 return self._compare_copies(result, policy_copies, record, resolved, read_context)
-            case DeletedResource():
+            case DeletedResource(is_name_taken):
                 deletion = Difference(
-                    path=(), kind=Kind.DELETED, expected_from=ExpectedFrom.TEMPLATE, revertible=False
+                    path=(),
+                    kind=Kind.DELETED,
+                    expected_from=ExpectedFrom.TEMPLATE,
+                    revertible=False,
+                    is_name_taken=is_name_taken,
                 )
                 return replace(build_uncompared_result(record, Outcome.DELETED), differences=(deletion,))
             case UnsupportedResource() if record.is_located_by_output:

@@ -17,6 +17,7 @@ from driftwarden.resources.services.s3 import bucket_writes as writes
 from driftwarden.resources.services.s3 import custom_notifications, metadata, notifications, rules
 from driftwarden.resources.services.s3.bucket_reads import BUCKET_CALLS
 from driftwarden.resources.services.s3.children import BUCKET_CHILDREN
+from driftwarden.resources.services.s3.owner import OWNER_CHECK
 from driftwarden.resources.spec.batch import BatchRead
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.citations import (
@@ -164,6 +165,7 @@ BUCKET = ParentType(
     console_page="s3/buckets/{id}",
     restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     not_found_codes=("404", "NoSuchBucket"),
+    owner_check=OWNER_CHECK,
     calls=BUCKET_CALLS,
     batches=(
         BatchRead(
@@ -211,6 +213,10 @@ BUCKET = ParentType(
         ),
         "AccelerateConfiguration.AccelerationStatus": Prop(
             write=writes.ACCELERATION, request_path="AccelerateConfiguration.Status", unset="Suspended"
+        ),
+        "AccessControl": Prop(
+            unreadable_reason="S3 returns only the ACL's grants, and the removal of a grant is not detected",
+            evidence="GetBucketAcl reference",
         ),
         "AnalyticsConfigurations": _build_by_id_prop(
             rules.analytics, "analytics", evidence="PutBucketAnalyticsConfiguration reference"

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.s3.log_delivery import resolve_log_delivery
+from driftwarden.resources.services.s3.owner import ANY_BUCKET, OWN_BUCKET, OWNER_CHECK
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
@@ -105,14 +107,29 @@ def _find_canonical_user_in_template(statement: Mapping[str, Any], context: Reso
     return users[0]
 
 
-_BUCKET_POLICY = Write("PutBucketPolicy", {"Bucket": "{id}"})
+def _is_bucket_in_stack(context: ResourceRead) -> bool:
+    return any(
+        sibling.resource_type == "AWS::S3::Bucket" and sibling.physical_id == context.id
+        for sibling in context.siblings.values()
+    )
+
+
+def _identify_bucket(context: ResourceRead) -> Any:
+    """Name the expected owner only if the stack declares the bucket. Otherwise, it can be any account."""
+    if _is_bucket_in_stack(context):
+        return context.fill(OWN_BUCKET)
+    return context.fill(ANY_BUCKET)
+
+
+_BUCKET_POLICY = Write("PutBucketPolicy", _identify_bucket)
 
 BUCKET_POLICY = ResourceType(
     name="AWS::S3::BucketPolicy",
     reader_id="{props.Bucket}",
     console_page="s3/buckets/{props.Bucket}?tab=permissions",
     not_found_codes=("NoSuchBucket", "NoSuchBucketPolicy"),
-    calls=(Call("GetBucketPolicy", {"Bucket": "{id}"}, result_path="Policy"),),
+    owner_check=replace(OWNER_CHECK, applies=_is_bucket_in_stack),
+    calls=(Call("GetBucketPolicy", _identify_bucket, result_path="Policy"),),
     extra_read_calls=(Call("GetCloudFrontOriginAccessIdentity", service="cloudfront"),),
     properties={
         "Bucket": Prop(read=lambda context: context.id),

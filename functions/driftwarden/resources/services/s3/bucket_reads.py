@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
+from driftwarden.resources.services.s3.owner import OWN_BUCKET
 from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
 
@@ -24,6 +26,8 @@ def build_bucket_call(
     result_key: str,
     result_path: str = "",
     not_configured_codes: tuple[str, ...] = (),
+    *,
+    params: Mapping[str, str] = OWN_BUCKET,
     **options: Any,
 ) -> Call:
     """Declare the read of one configuration, or of a list of them. The arguments are as in `Call`."""
@@ -32,7 +36,7 @@ def build_bucket_call(
         paginate = _TOKENS
     return Call(
         operation,
-        {"Bucket": "{id}"},
+        params,
         result_path=result_path,
         result_key=result_key,
         paginate=paginate,
@@ -66,7 +70,7 @@ def _is_unversioned(context: ResourceRead) -> bool:
 
 
 BUCKET_CALLS: Final = (
-    Call("HeadBucket", {"Bucket": "{id}"}),
+    Call("HeadBucket", OWN_BUCKET),
     build_bucket_call("GetBucketVersioning", "versioning"),
     build_bucket_call(
         "GetBucketEncryption",

@@ -16,13 +16,11 @@ from driftwarden.resources.services.s3.bucket_requests import (
     serialize_config,
 )
 from driftwarden.resources.services.s3.metadata import ABAC
+from driftwarden.resources.services.s3.owner import OWN_BUCKET
 from driftwarden.resources.spec.converters import Converter
 from driftwarden.resources.spec.dependencies import excluded_by, mutually_exclusive
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.writes import AnyWrite, CustomWrite, RequestBody, Write
-
-_BUCKET: Final = {"Bucket": "{id}"}
-
 
 _BY_ID: Final[Mapping[str, tuple[str, Converter]]] = {
     "Metrics": ("metrics", rules.metrics),
@@ -42,10 +40,10 @@ def _set_by_id(update: ResourceUpdate) -> None:
         live = update.get(result_key, [])
         for entry in changed:
             result = serialize_config(entry, find_live_rule(entry, live), convert)
-            name = {"Bucket": update.id, "Id": entry["Id"]}
+            name = {**update.fill(OWN_BUCKET), "Id": entry["Id"]}
             update.call(f"PutBucket{kind}Configuration", {**name, f"{kind}Configuration": result})
         for entry in extra:
-            update.call(f"DeleteBucket{kind}Configuration", {"Bucket": update.id, "Id": entry["Id"]})
+            update.call(f"DeleteBucket{kind}Configuration", {**update.fill(OWN_BUCKET), "Id": entry["Id"]})
 
 
 def _set_tags(update: ResourceUpdate) -> None:
@@ -55,9 +53,9 @@ def _set_tags(update: ResourceUpdate) -> None:
     tags = [tag for tag in update.get("tags", []) if tag["Key"] not in stale_keys]
     tags += [{"Key": key, "Value": value} for key, value in sorted(changed.items())]
     if tags:
-        update.call("PutBucketTagging", {"Bucket": update.id, "Tagging": {"TagSet": tags}})
+        update.call("PutBucketTagging", {**update.fill(OWN_BUCKET), "Tagging": {"TagSet": tags}})
     else:
-        update.call("DeleteBucketTagging", {"Bucket": update.id})
+        update.call("DeleteBucketTagging", update.fill(OWN_BUCKET))
 
 
 def _enables_versioning(update: CheckedUpdate) -> bool:
@@ -73,11 +71,11 @@ def _check_versioning_unused(update: CheckedUpdate) -> None:
 
 def _build_write(operation: str, action: str, **options: Any) -> Write:
     """Declare a write to the bucket. `action` is the IAM action, without its `s3:` prefix."""
-    return Write(operation, _BUCKET, action=f"s3:{action}", **options)
+    return Write(operation, OWN_BUCKET, action=f"s3:{action}", **options)
 
 
 PUBLIC_ACCESS: Final = _build_write("PutPublicAccessBlock", "PutBucketPublicAccessBlock")
-VERSIONING_ON: Final = Write("PutBucketVersioning", _BUCKET, when=_enables_versioning)
+VERSIONING_ON: Final = Write("PutBucketVersioning", OWN_BUCKET, when=_enables_versioning)
 OWNERSHIP: Final = _build_write("PutBucketOwnershipControls", "PutBucketOwnershipControls")
 DELETE_OWNERSHIP: Final = _build_write("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
 ENCRYPTION: Final = _build_write("PutBucketEncryption", "PutEncryptionConfiguration")
@@ -125,7 +123,7 @@ TAGS: Final = CustomWrite(
 )
 VERSIONING_OFF: Final = Write(
     "PutBucketVersioning",
-    _BUCKET,
+    OWN_BUCKET,
     when=lambda update: not _enables_versioning(update),
     check=_check_versioning_unused,
 )

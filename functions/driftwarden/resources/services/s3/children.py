@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.services.s3.log_delivery import is_log_delivery_statement
+from driftwarden.resources.services.s3.owner import OWN_BUCKET
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, Removal
 from driftwarden.resources.spec.protocols import ResourceRead
@@ -16,7 +17,7 @@ from driftwarden.resources.spec.writes import Write
 
 _GET_ACL = Call(
     "GetBucketAcl",
-    {"Bucket": "{id}"},
+    OWN_BUCKET,
     # This setting, the default since April 2023, disables ACLs.
     when=lambda read: read.get("live.OwnershipControls.Rules.0.ObjectOwnership") != "BucketOwnerEnforced",
 )
@@ -54,14 +55,22 @@ def _is_implicit_grant(grant: Child, read: ChildRead) -> bool:
 
 def _build_revoke_request(read: ResourceRead) -> dict[str, Any]:
     """Resend the other grants, because PutBucketAcl replaces the whole ACL."""
-    acl = read.call("GetBucketAcl", {"Bucket": read.id})
+    bucket = read.fill(OWN_BUCKET)
+    acl = read.call("GetBucketAcl", bucket)
     revoked = _identify_grant(read.get("child"))
     grants = [grant for grant in acl["Grants"] if _identify_grant(grant) != revoked]
-    return {"Bucket": read.id, "AccessControlPolicy": {"Owner": acl["Owner"], "Grants": grants}}
+    return {**bucket, "AccessControlPolicy": {"Owner": acl["Owner"], "Grants": grants}}
 
 
 def _is_log_delivery_policy(policy: Child, read: ChildRead) -> bool:
     return all(is_log_delivery_statement(statement, read.account) for statement in policy["Statement"])
+
+
+def _list_covered_properties(properties: Properties) -> tuple[str, ...]:
+    """A canned ACL without grants to others can only be changed by adding a grant, which is reported."""
+    if _get_canned_grants(properties) == ():
+        return ("AccessControl",)
+    return ()
 
 
 def _get_acl_skip_reason(properties: Properties) -> str:
@@ -76,12 +85,12 @@ def _get_acl_skip_reason(properties: Properties) -> str:
 BUCKET_CHILDREN = (
     build_policy_collection(
         "BucketPolicy",
-        Call("GetBucketPolicy", {"Bucket": "{id}"}, not_configured_codes=("NoSuchBucketPolicy",)),
+        Call("GetBucketPolicy", OWN_BUCKET, not_configured_codes=("NoSuchBucketPolicy",)),
         field="Policy",
         declared_by=(DeclaredBy("AWS::S3::BucketPolicy", parent="Bucket"),),
         is_implicit=_is_log_delivery_policy,
         created_by="PutBucketPolicy",
-        delete=Write("DeleteBucketPolicy", {"Bucket": "{id}"}),
+        delete=Write("DeleteBucketPolicy", OWN_BUCKET),
         arn="arn:{partition}:s3:::{id}",
     ),
     ChildCollection(
@@ -91,6 +100,7 @@ BUCKET_CHILDREN = (
         identity=_identify_grant,
         is_implicit=_is_implicit_grant,
         skip_reason=_get_acl_skip_reason,
+        covers=_list_covered_properties,
         created_by="PutBucketAcl",
         effect="An added ACL grant gives access from outside the account",
         public=(

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
+from driftwarden.resources.services.s3.owner import OWN_BUCKET
 from driftwarden.resources.spec.citations import UNDOCUMENTED
 from driftwarden.resources.spec.converters import ConvertFunction, pick
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.writes import Write
 
-ABAC: Final = Write("PutBucketAbac", {"Bucket": "{id}"})
+ABAC: Final = Write("PutBucketAbac", OWN_BUCKET)
 
 
 def _build_table_field(kind: str, *names: str) -> tuple[str, ConvertFunction]:
