@@ -59,7 +59,8 @@ _TYPE_WORD: Final = re.compile(r"[A-Z]+\d*(?![a-z])|[A-Z][a-z\d]*")
 _BASELINES: Final = {ExpectedFrom.TEMPLATE: "in the template", ExpectedFrom.SNAPSHOT: "in the snapshot"}
 _CHILD_RULES: Final = ("ADD-CHILD", "ADD-PUBLIC")
 _DELETION_RULE: Final = "G3"
-_PLAIN_DELETION_RULES: Final = (_DELETION_RULE, "D-SECRET", "D-VAULT")
+_NAME_TAKEN_RULE: Final = "D-NAME"
+_PLAIN_DELETION_RULES: Final = (_DELETION_RULE, _NAME_TAKEN_RULE, "D-SECRET", "D-VAULT")
 """Their titles say only that the resource was deleted."""
 _PROTOCOLS: Final = {"tcp": "", "6": "", "udp": "UDP ", "17": "UDP "}
 _PUBLIC_PORT_RULES: Final = ("P-SG-ADMIN", "P-SG-RISK", "P-SG-WEB", "P-SG-OTHER")
@@ -112,7 +113,7 @@ def build_summary(finding: Finding) -> Summary:
         it: `the database has a public address (PubliclyAccessible changed from false to true)`.
     """
     if not finding.path:
-        return _describe_deletion(finding.resource_type)
+        return _describe_deletion(finding.resource_type, finding.severity)
     is_changed_again = finding.status is not None and finding.status.is_changed_again
     summary = replace(_describe_without_change(finding), omits_property=True)
     if summary.text and is_changed_again:
@@ -248,7 +249,7 @@ def _needs_rule_title(severity: Severity) -> bool:
 def summarize_path(resource_type: str, path: PropertyPath, severity: Severity) -> Summary:
     """Return the sentence for a finding whose values are not known, such as `Timeout changed`."""
     if not path:
-        return _describe_deletion(resource_type)
+        return _describe_deletion(resource_type, severity)
     ports = _describe_ports(_parse_traffic_rule(format_path(path)))
     if ports and severity.rule in _PUBLIC_PORT_RULES:
         return Summary(f"{ports} open to the internet", omits_property=True)
@@ -369,8 +370,11 @@ def _get_rule_title(severity: Severity) -> str:
     return escape_controls(severity.get_wording().title)
 
 
-def _describe_deletion(resource_type: str) -> Summary:
-    return Summary(f"the {_format_type(resource_type)} was deleted", omits_property=True)
+def _describe_deletion(resource_type: str, severity: Severity) -> Summary:
+    text = f"the {_format_type(resource_type)} was deleted"
+    if severity.rule == _NAME_TAKEN_RULE:
+        text += ", and another account took its name"
+    return Summary(text, omits_property=True)
 
 
 def _format_type(resource_type: str) -> str:

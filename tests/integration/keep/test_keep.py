@@ -929,3 +929,39 @@ def test_missing_translator_names_the_extra(shop: Shop, monkeypatch: pytest.Monk
     monkeypatch.setitem(sys.modules, "samtranslator.parser.parser", None)
     result = shop.run()
     assert (result.status, "pip install 'driftwarden[sam]'" in result.err) == (1, True)
+
+
+def test_disabled_public_access_block_is_declared_and_not_removed(shop: Shop) -> None:
+    """A bucket whose template omits the block gets all four settings."""
+    flags = ("BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets")
+    block = "PublicAccessBlockConfiguration"
+    shop.deploy(declare("Site", "S3::Bucket", f"{block}:", *(f"  {flag}: true" for flag in flags)))
+    shop.edit("Site", {block: dict.fromkeys(flags, False)})
+    shop.keep("--only", f"Site:{block}")
+    properties = yaml.safe_load(FILE.read_text())["Resources"]["Site"]["Properties"]
+    assert properties == {block: dict.fromkeys(flags, False)}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "declared", "live"),
+    [
+        ("S3::Bucket", "OwnershipControls", {"Rules": [{"ObjectOwnership": "ObjectWriter"}]}, {"Rules": []}),
+        ("EC2::SecurityGroup", "SecurityGroupEgress", [SSH], []),
+    ],
+)
+def test_empty_value_is_refused_if_omitting_it_gives_a_default(
+    shop: Shop, kind: str, name: str, declared: Any, live: Any
+) -> None:
+    shop.deploy(declare("It", kind, f"{name}: {json.dumps(declared)}"))
+    shop.edit("It", {name: live})
+    assert f"{name} is now empty, but AWS sets a default" in shop.refuse("--only", f"It:{name}")
+
+
+def test_empty_list_is_declared_if_aws_would_choose_its_elements(shop: Shop) -> None:
+    grant = {"Permissions": ["ALL"], "Principal": {"DataLakePrincipalIdentifier": "IAM_ALLOWED_PRINCIPALS"}}
+    name = "CreateTableDefaultPermissions"
+    shop.deploy(declare("It", "Glue::Database", "DatabaseInput:", "  Name: shop", f"  {name}: [{grant}]"))
+    shop.edit("It", {f"DatabaseInput.{name}": []})
+    shop.keep("--only", f"It:DatabaseInput.{name}")
+    properties = yaml.safe_load(FILE.read_text())["Resources"]["It"]["Properties"]
+    assert properties["DatabaseInput"] == {"Name": "shop", name: []}

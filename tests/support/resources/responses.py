@@ -17,7 +17,7 @@ from driftwarden.read.access import ReadAccess
 from driftwarden.read.api import read_resource
 from driftwarden.read.quotas import RateLimiter
 from tests.support.cli.runner import use_fake_credentials
-from tests.support.memory.memory_aws import build_client_error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.scanners import make_record
 
 REGION = "eu-central-1"
@@ -72,6 +72,7 @@ def responses(monkeypatch: pytest.MonkeyPatch) -> StubResponses:
     """Route all AWS calls to a table of stubs, and return it."""
     use_fake_credentials(monkeypatch)
     table = StubResponses()
+    table["sts:GetCallerIdentity"] = {"Account": ACCOUNT}
 
     def respond(client: Any, operation: str, params: dict[str, Any]) -> dict[str, Any]:
         return table.respond(client, operation, params)

@@ -13,7 +13,7 @@ from tests.support.reverts.sandbox import Sandbox
 
 ACCOUNT = "123456789012"
 BUCKET = "shop-invoices"
-NAME = {"Bucket": BUCKET}
+NAME = {"Bucket": BUCKET, "ExpectedBucketOwner": ACCOUNT}
 ROLE = f"arn:aws:iam::{ACCOUNT}:role/replication"
 TOPIC = f"arn:aws:sns:us-east-1:{ACCOUNT}:arrivals"
 OTHER_TOPIC = f"arn:aws:sns:us-east-1:{ACCOUNT}:audit"

@@ -24,7 +24,7 @@ from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.responses import get_path
-from tests.support.memory.memory_aws import build_client_error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 
 REGION = "us-east-1"
 Requests = list[tuple[str, dict[str, Any]]]
@@ -61,6 +61,8 @@ def stub_update(
         shape = client.meta.service_model.operation_model(operation).input_shape
         report = ParamValidator().validate(params, shape)
         assert not report.has_errors(), f"{operation}: {report.generate_report()}"
+        if operation == "GetCallerIdentity" and operation not in responses:
+            return {"Account": ACCOUNT}
         if not operation.startswith(("BatchGet", "Describe", "Get", "Head", "List")):
             requests.append((operation, params))
         elif operation not in responses and operation in absent:

@@ -146,7 +146,7 @@ def test_custom_notifications_of_other_type_are_preserved(
         (
             "PutBucketNotificationConfiguration",
             {
-                "Bucket": BUCKET,
+                **NAME,
                 "NotificationConfiguration": {
                     "TopicConfigurations": [custom],
                     "QueueConfigurations": [declared],

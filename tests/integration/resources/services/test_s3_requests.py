@@ -387,7 +387,7 @@ class TestConfigurationsById:
 
     def test_only_added_configuration_is_deleted(self, kept: ConfigurationCase) -> None:
         requests = self.revert(kept, [kept.live, {**kept.live, "Id": "two"}], [kept.property])
-        assert requests == [(f"DeleteBucket{kept.name}Configuration", {"Bucket": BUCKET, "Id": "two"})]
+        assert requests == [(f"DeleteBucket{kept.name}Configuration", {**NAME, "Id": "two"})]
 
     def test_deleted_configuration_is_restored(self, kept: ConfigurationCase) -> None:
         requests = self.revert(kept, [], [kept.property])

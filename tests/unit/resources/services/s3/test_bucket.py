@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.resources.responses import ResourceReader, StubResponses, assert_live, assert_unreadable
 
 NOT_CONFIGURED = {
@@ -79,6 +80,7 @@ def bucket(responses: StubResponses) -> StubResponses:
     for operation, code in NOT_CONFIGURED.items():
         responses.add_error(f"s3:{operation}", code, status=404)
     responses["s3:GetBucketAbac"] = {}
+    responses["s3:ListBuckets"] = {"Buckets": [{"Name": "app"}]}
     responses.add_error("s3:GetBucketMetadataConfiguration", "MetadataConfigurationNotFound", status=404)
     return responses
 
@@ -449,12 +451,14 @@ def test_all_pages_of_list_of_configurations_are_read(bucket: StubResponses, rea
     ]
     assert bucket.get_requests("s3:ListBucketMetricsConfigurations")[1] == {
         "Bucket": "app",
+        "ExpectedBucketOwner": ACCOUNT,
         "ContinuationToken": "2",
     }
 
 
 def test_forbidden_bucket_is_unreadable(responses: StubResponses, read: ResourceReader) -> None:
     responses.add_error("s3:HeadBucket", "403", status=403)
+    responses["s3:ListBuckets"] = {"Buckets": [{"Name": "app"}]}
     assert assert_unreadable(read("AWS::S3::Bucket", "app")).action == "s3:ListBucket"
 
 
