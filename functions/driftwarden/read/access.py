@@ -19,12 +19,14 @@ class ReadAccess:
     """Sends rate-limited read requests for one stack.
 
     `unsupported_operations` caches each (service, operation, region) that the endpoint rejected as unknown.
+    `expects_owner` says that the resources must belong to the account of `clients`, as a stack's do.
     """
 
     region: str
     clients: Clients
     rate_limiter: RateLimiter
     scheduler: ReadScheduler = field(default_factory=ReadScheduler)
+    expects_owner: bool = True
     unsupported_operations: set[tuple[str, str, str]] = field(default_factory=set)
 
     def wait_for_quota(self, service: str, operation: str, region: str) -> None:

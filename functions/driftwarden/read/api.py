@@ -174,7 +174,8 @@ def read_back(
 ) -> dict[str, Any] | None:
     """Read the live CloudFormation properties of one resource.
 
-    Unlike `read_resource`, this takes and returns plain values, and uses the default credentials.
+    Unlike `read_resource`, this takes and returns plain values, and uses the default credentials. It does
+    not know the stack's account, so it does not check who owns a bucket.
 
     Args:
         resource_type: CloudFormation type, such as `AWS::SQS::Queue`.
@@ -222,7 +223,9 @@ def _parse_sibling(logical_id: str, row: Mapping[str, Any]) -> ResourceState:
 
 @cache
 def _get_default_access(region: str) -> ReadAccess:
-    return ReadAccess(region=region, clients=Clients(region=region), rate_limiter=RateLimiter())
+    return ReadAccess(
+        region=region, clients=Clients(region=region), rate_limiter=RateLimiter(), expects_owner=False
+    )
 
 
 def _read_pending_changes(context: ReadContext, live: Properties) -> None:

@@ -101,8 +101,8 @@ class ReadContext:
     def get(self, path: str, default: Any = ABSENT) -> Any:
         """Return the value at a dotted path, or `default`.
 
-        A path starts with `id`, `props`, `region`, `partition`, `account` or a result key. Any other path is
-        relative to the main response.
+        A path starts with `id`, `props`, `region`, `partition`, `account`, `owner_id` or a result key. Any
+        other path is relative to the main response.
         """
         head, _, rest = path.partition(".")
         root = self._resolve_root(head)
@@ -123,7 +123,7 @@ class ReadContext:
             return self.region
         if head == "partition":
             return get_partition(self.region)
-        if head == "account":
+        if head in ("account", "owner_id"):
             return self.account
         result = self.responses.get(head, ABSENT)
         if isinstance(result, ReadError):
@@ -144,7 +144,8 @@ class ReadContext:
         if callable(template):
             return template(self)
         if isinstance(template, Mapping):
-            return _propagate_absent({k: self.fill(v) for k, v in template.items()})
+            fields = {k: v for k, v in template.items() if self.access.expects_owner or v != "{owner_id}"}
+            return _propagate_absent({k: self.fill(v) for k, v in fields.items()})
         if isinstance(template, list | tuple):
             return _propagate_absent([self.fill(v) for v in template])
         if not isinstance(template, str):

@@ -27,7 +27,7 @@ def read_if_own(context: ReadContext, read: Callable[[ReadContext], ReadResult])
     """
     declaration = get_declaration(context.record.resource_type)
     check = declaration.owner_check if declaration else None
-    if declaration is None or check is None or not check.applies(context):
+    if not (declaration and check and context.access.expects_owner and check.applies(context)):
         return read(context)
 
     denial = ReadFailure(reason="Driftwarden was denied access when it checked who owns the resource.")

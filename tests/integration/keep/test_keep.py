@@ -960,8 +960,8 @@ def test_empty_value_is_refused_if_omitting_it_gives_a_default(
 def test_empty_list_is_declared_if_aws_would_choose_its_elements(shop: Shop) -> None:
     grant = {"Permissions": ["ALL"], "Principal": {"DataLakePrincipalIdentifier": "IAM_ALLOWED_PRINCIPALS"}}
     name = "CreateTableDefaultPermissions"
-    shop.deploy(declare("It", "Glue::Database", "DatabaseInput:", "  Name: shop", f"  {name}: [{grant}]"))
-    shop.edit("It", {f"DatabaseInput.{name}": []})
-    shop.keep("--only", f"It:DatabaseInput.{name}")
+    shop.deploy(declare("It", "LakeFormation::DataLakeSettings", f"{name}: [{grant}]"))
+    shop.edit("It", {name: []})
+    shop.keep("--only", f"It:{name}")
     properties = yaml.safe_load(FILE.read_text())["Resources"]["It"]["Properties"]
-    assert properties["DatabaseInput"] == {"Name": "shop", name: []}
+    assert properties == {name: []}

@@ -181,7 +181,7 @@ def test_result_keys_are_unique(spec: ResourceType) -> None:
     names = [call.result_key for call in spec.calls[1:]]
     assert all(names)
     assert len(names) == len(set(names))
-    assert not {"id", "props", "region", "account", "partition", "main"} & set(names)
+    assert not {"id", "props", "region", "account", "owner_id", "partition", "main"} & set(names)
 
 
 @each_type

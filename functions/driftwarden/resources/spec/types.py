@@ -9,6 +9,7 @@ call, unless the first segment is one of:
     props     the template properties, for example `props.ApiId`
     region    the stack's region
     account   the account of the credentials
+    owner_id  the same account, as the expected owner; the parameter is left out if no owner is expected
     partition the region's partition
     NAME      the result of the call declared with `result_key="NAME"`
 

@@ -36,5 +36,5 @@ def test_acl_whose_grants_can_be_removed_is_a_gap(account: Account, access_contr
 def test_private_acl_is_a_gap_if_grants_are_not_read(account: Account) -> None:
     deploy(account, "Private")
     state = account.open_source().load(SHOP)
-    (report,) = scan_states([state], CLIENTS, settings=ScanSettings(undeclared="ignore"))
+    (report,) = scan_states([state], CLIENTS, settings=ScanSettings(strict=True, undeclared="ignore"))
     assert [gap.path for gap in report.resources[0].gaps] == [("AccessControl",)]

@@ -17,7 +17,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call, OwnerCheck
 
 ANY_BUCKET: Final = {"Bucket": "{id}"}
-OWN_BUCKET: Final = {**ANY_BUCKET, "ExpectedBucketOwner": "{account}"}
+OWN_BUCKET: Final = {**ANY_BUCKET, "ExpectedBucketOwner": "{owner_id}"}
 """The parameters of each request that reads or writes a bucket that the stack declares."""
 
 
