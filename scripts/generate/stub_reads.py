@@ -110,6 +110,7 @@ def read_with_stub(
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "test")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "test")
     monkeypatch.setattr(BaseClient, "_make_api_call", stub)
+    monkeypatch.setitem(vars(_clients), "account_id", "123456789012")  # A scan knows it before any read.
 
     if properties is None:
         properties = build_properties(spec.name)

@@ -958,9 +958,9 @@ def test_empty_value_is_refused_if_omitting_it_gives_a_default(
 
 
 def test_empty_list_is_declared_if_aws_would_choose_its_elements(shop: Shop) -> None:
-    grant = {"Permissions": ["ALL"], "Principal": {"DataLakePrincipalIdentifier": "IAM_ALLOWED_PRINCIPALS"}}
-    name = "CreateTableDefaultPermissions"
-    shop.deploy(declare("It", "LakeFormation::DataLakeSettings", f"{name}: [{grant}]"))
+    setting = {"Enabled": True, "Event": "CA_CERTIFICATE_EXPIRY", "Threshold": 30}
+    name = "NotificationSettings"
+    shop.deploy(declare("It", "RolesAnywhere::TrustAnchor", f"{name}: [{json.dumps(setting)}]"))
     shop.edit("It", {name: []})
     shop.keep("--only", f"It:{name}")
     properties = yaml.safe_load(FILE.read_text())["Resources"]["It"]["Properties"]

@@ -39,7 +39,7 @@ def to_declared_value(prop: PropertyContext, live: Any) -> Any:
         value = live
         is_unset = live == ""
 
-    # An empty list must be declared if AWS would choose the elements, as for a database's default grants.
+    # Declare an empty list if AWS would otherwise choose its elements, as Lake Formation does for grants.
     is_empty_by_choice = live == [] and _get_other_initial_value(prop, live) is UNKNOWN
     if is_unset and not prop.shape.required and not is_empty_by_choice:
         return ABSENT
