@@ -75,7 +75,7 @@ def resolves(spec: ResourceType, path: str, *, before: int | None = None) -> boo
         return not rest or rest.isdigit()
     if head == "props":
         return rest.partition(".")[0] in load_schema_properties(spec.name)
-    if head in {"region", "account", "partition"}:
+    if head in {"region", "account", "owner_id", "partition"}:
         return not rest
     by_name = {call.result_key or "main": call for call in spec.calls[:before]}
     call = by_name.get(head)

@@ -22,7 +22,7 @@ from driftwarden.remediation.write.writes import apply_update
 from driftwarden.resources.registry import find_service_reader
 from driftwarden.resources.spec.types import ResourceType
 from tests.support.cli.runner import use_fake_credentials
-from tests.support.memory.memory_aws import build_client_error
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate
 
 
@@ -30,6 +30,7 @@ from tests.support.reverts.stubs import CLIENTS, NO_DELAYS, Requests, RunUpdate
 def requests(monkeypatch: pytest.MonkeyPatch) -> tuple[Requests, dict[str, Any]]:
     """Return (recorded requests, stubs by operation). A stub is a response, an error or a list of them."""
     use_fake_credentials(monkeypatch)
+    monkeypatch.setitem(vars(CLIENTS), "account_id", ACCOUNT)  # A scan knows it before any write.
     recorded: Requests = []
     responses: dict[str, Any] = {}
 
