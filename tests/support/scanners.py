@@ -48,11 +48,13 @@ def make_scanner(
 ) -> ResourceScanner:
     records = {item.logical_id: item for item in (record, *siblings)}
     origin = StateOrigin(bucket="b", key="k", etag="e")
+    clients = Clients(region=REF.region)
+    clients.__dict__["account_id"] = "111122223333"
     return ResourceScanner(
         state=StackState(
             ref=REF, version=8, records=records, origin=origin, acceptances={record.logical_id: acceptances}
         ),
-        access=ReadAccess(region=REF.region, clients=Clients(region=REF.region), rate_limiter=RateLimiter()),
+        access=ReadAccess(region=REF.region, clients=clients, rate_limiter=RateLimiter()),
         resolver=OfflineResolver(),
         context=ComparisonContext(
             region=REF.region, account_id="111122223333", stack=REF.name, siblings=records
