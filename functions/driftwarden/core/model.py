@@ -380,11 +380,14 @@ class LiveResource:
 class DeletedResource:
     """Read result: AWS confirmed that the resource does not exist.
 
-    `parent` has the live properties that the read saw of the resource that contained it, such as the
-    remaining rules of a security group.
+    Attributes:
+        parent: The live properties that the read saw of the resource that contained it, such as the
+            remaining rules of a security group.
+        is_name_taken: Whether another account now has a resource of that name.
     """
 
     parent: Properties | None = field(default=None, compare=False, repr=False)
+    is_name_taken: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -248,9 +248,13 @@ class ResourceScanner:
                     scanner = replace(self, context=context)
                     return scanner._build_result(record, resolved, properties, read_context)
                 return self._compare_copies(result, policy_copies, record, resolved, read_context)
-            case DeletedResource(parent):
+            case DeletedResource(parent, is_name_taken):
                 deletion = Difference(
-                    path=(), kind=Kind.DELETED, expected_from=ExpectedFrom.TEMPLATE, revertible=False
+                    path=(),
+                    kind=Kind.DELETED,
+                    expected_from=ExpectedFrom.TEMPLATE,
+                    revertible=False,
+                    is_name_taken=is_name_taken,
                 )
                 result = build_uncompared_result(record, Outcome.DELETED)
                 return replace(result, differences=(deletion,), live_parent=parent)
