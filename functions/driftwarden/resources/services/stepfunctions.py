@@ -149,7 +149,7 @@ STATE_MACHINE = ResourceType(
         ),
         "TracingConfiguration.Enabled": Prop(initial_value=False, evidence=RECORDED),
     },
-    expansions=(expand_s3_object("Definition", is_document=True),),
+    expansions=(expand_s3_object("Definition", substitutions=_DEFINITION.substitutions),),
     dependencies=(
         only_with(
             "EncryptionConfiguration.Type",

@@ -33,8 +33,11 @@ class ExpansionInput(Protocol):
     def read_text(self) -> str:
         """Return the S3 object that `document_property` locates. Raises ValueUnavailable."""
 
-    def read_document(self) -> Mapping[str, Any]:
-        """Return the inline or S3 document, parsed as JSON or YAML. Raises ValueUnavailable."""
+    def read_document(self, substitutions: str = "") -> Mapping[str, Any]:
+        """Return the inline or S3 document, parsed as JSON or YAML. Raises ValueUnavailable.
+
+        `substitutions` names the property that supplies the `${name}` variables of an S3 document.
+        """
 
     def add_gap(self, path: PropertyPath, reason: str) -> None:
         """Report a part as not compared. A gap at the name of a child collection skips its additions."""
@@ -102,12 +105,15 @@ def is_defined_in(name: str, identify: Callable[[Child], str]) -> Callable[[Chil
     return lambda child, read: identify(child) in read.record.properties.get(name, ())
 
 
-def expand_s3_object(target: str, *, is_document: bool = False) -> Expansion:
-    """Declare that `<target>S3Location` locates the text, or the JSON or YAML document, of `target`."""
+def expand_s3_object(target: str, *, substitutions: str = "") -> Expansion:
+    """Declare that `<target>S3Location` locates the text of `target`.
+
+    With `substitutions`, it is a JSON or YAML document, and that property supplies its `${name}` variables.
+    """
 
     def expand(given: ExpansionInput) -> Properties:
-        if is_document:
-            return {target: given.read_document()}
+        if substitutions:
+            return {target: given.read_document(substitutions)}
         return {target: given.read_text()}
 
     return Expansion(document_properties=(f"{target}S3Location",), expand=expand, targets=(target,))

@@ -27,6 +27,7 @@ from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
 from driftwarden.resources.spec.siblings import SiblingLookup
 from driftwarden.secrets.by_path.mask import get_nested_value
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
+from driftwarden.secrets.resolve.substitutions import substitute_and_parse
 from driftwarden.secrets.text.references import MASK
 
 Downloader: TypeAlias = Callable[[Mapping[str, str]], str]
@@ -95,7 +96,7 @@ class _Expander:
         _reject_placeholders(text)
         return text
 
-    def read_document(self) -> Mapping[str, Any]:
+    def read_document(self, substitutions: str = "") -> Mapping[str, Any]:
         from driftwarden.state.template.parser import TemplateError, parse_document
 
         is_inline = self.document_property not in self._expansion.s3_properties
@@ -105,7 +106,10 @@ class _Expander:
             value = self.read_text()
 
         try:
-            document = parse_document(value)
+            if substitutions in self.record.properties:
+                document = substitute_and_parse(self.record, substitutions, value, parse_document)
+            else:
+                document = parse_document(value)
         except TemplateError as error:
             raise ValueUnavailable(f"the document {error.problem}") from error
         if not isinstance(document, Mapping):

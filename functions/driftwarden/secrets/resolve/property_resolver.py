@@ -13,8 +13,12 @@ read a secret.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
+from functools import partial
+from typing import Any, Final
+
+import orjson
 
 from driftwarden.compare.coverage import is_editable
 from driftwarden.core.advice import RESTORE_BY_HAND
@@ -30,6 +34,7 @@ from driftwarden.core.model import (
     UnknownValue,
 )
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
+from driftwarden.properties.canonical.document import UnquotedText, parse_with_placeholders
 from driftwarden.secrets.by_path.aliases import (
     casefold_path,
     get_aliases,
@@ -41,6 +46,11 @@ from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, Unr
 from driftwarden.secrets.resolve.substitutions import SubstitutedProperties
 from driftwarden.secrets.text.embedded import parse_json_document
 from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN
+
+_UNQUOTED_SECRET: Final = UnresolvedReference(
+    cause=NotComparedCause.UNRESOLVED_TOKEN,
+    reason="the definition uses a secret as a number, boolean or object, and only secret texts are compared",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,11 +117,13 @@ class PropertyResolver:
     def _resolve_text(self, raw: str, path: PropertyPath) -> ResolvedNode:
         """Resolve a string. One unresolvable part makes all of it UNKNOWN.
 
-        A JSON document is resolved value by value instead, unless it lacks a substitution. An unknown text is
-        masked only if it may hold a secret: a token or a missing substitution.
+        A JSON document is resolved value by value instead. An unknown text is masked only if it may hold a
+        secret: a token or a missing substitution.
         """
         if raw == MASK:
             return ResolvedNode(raw, raw, FULL_MASK)
+        if definition := self._parse_incomplete_definition(raw, path):
+            return self.resolve(definition, path)
         if self._lacks_substitution(raw, path):
             self.unresolved.add_missing_substitution(path)
             return self._mark_unknown_secret(raw, path)
@@ -137,8 +149,12 @@ class PropertyResolver:
         resolved = self._replace_tokens(raw, path)
         if resolved is None:
             return self._mark_unknown_secret(raw, path)
+        value = _parse_if_unquoted(raw, resolved.text)
         if not resolved.is_secret:
-            return ResolvedNode(resolved.text, resolved.text)
+            return ResolvedNode(value, value)
+        if not isinstance(value, str):  # Only a text can be a `SecretText`, which keeps it out of all output.
+            self.unresolved.add(_UNQUOTED_SECRET, path)
+            return self._mark_unknown_secret(raw, path)
         self.reference_texts.add(raw)
         self.reference_by_secret[resolved.text] = raw
         return ResolvedNode(SecretText(resolved.text), raw, FULL_MASK)
@@ -162,6 +178,16 @@ class PropertyResolver:
         """Return whether the text uses a substitution with no recorded value."""
         pattern = self._substituted.missing_variables.get(str(path[0]))
         return pattern is not None and pattern.search(raw) is not None
+
+    def _parse_incomplete_definition(self, raw: str, path: PropertyPath) -> Any:
+        """Parse a definition's JSON text if a value in it is unknown, even one without quotes.
+
+        The rest of the definition can then be compared. Returns None for any other text.
+        """
+        is_incomplete = UNKNOWN_PREFIX in raw or self._lacks_substitution(raw, path)
+        if is_incomplete and get_property_context(self._type, path).has_substitutions:
+            return parse_with_placeholders(raw, partial(parse_json_document, default=None))
+        return None
 
     def _parse_document(self, raw: str, path: PropertyPath) -> Any:
         """Parse the text if the property is a JSON document. Otherwise return ABSENT."""
@@ -226,6 +252,14 @@ class PropertyResolver:
         parts = iter(values)
         text = REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw)
         return _ResolvedText(text, is_secret=any(value.secret for value in values))
+
+
+def _parse_if_unquoted(raw: str, text: str) -> Any:
+    """Return the resolved `text` of `raw`, as a number, boolean or object if its document has it as one."""
+    if isinstance(raw, UnquotedText):
+        with suppress(orjson.JSONDecodeError):
+            return orjson.loads(text)
+    return text
 
 
 def _iter_no_echo_paths(record: ResourceState) -> Iterator[PropertyPath]:

@@ -7,12 +7,14 @@ returns only the substituted definition, so that is the expected value.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
-from driftwarden.properties.canonical.document import apply_substitutions
+from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.property_paths import overlaps
+from driftwarden.core.unknown_values import is_hidden
+from driftwarden.properties.canonical.document import apply_substitutions, parse_with_placeholders
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX
@@ -42,13 +44,11 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
     values: dict[str, Any] = {}
     missing_variables: dict[str, re.Pattern[str]] = {}
     for name, property_name in get_type_rules(record.resource_type).substitutions.items():
-        substitutions = get_ignoring_case(record.properties, property_name)
         document = properties.get(name, ABSENT)
-        if substitutions is ABSENT or document is ABSENT:
+        if get_ignoring_case(record.properties, property_name) is ABSENT or document is ABSENT:
             continue
 
-        no_echo_paths = {casefold_path(leaf) for leaf in record.no_echo_leaves}
-        known, missing = _split_substitutions(substitutions, property_name, no_echo_paths)
+        known, missing = _split_substitutions(record, property_name)
         has_secrets = missing is not None or any(REFERENCE_PREFIX in str(text) for text in known.values())
         if has_secrets:
             # Some texts are valid JSON only after their variables are replaced, so parse twice.
@@ -56,8 +56,9 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
             values[name] = _parse_if_json(substituted)
         else:
             values[name] = apply_substitutions(document, known)
-        # Observed properties were read from AWS, so their variables are already replaced.
-        if missing is not None and properties is not record.cdkd_capture:
+        # Observed properties were read from AWS, so only parts copied from the template still have variables.
+        is_observed = properties is record.cdkd_capture and not overlaps((name,), record.template_paths)
+        if missing is not None and not is_observed:
             missing_variables[name] = missing
     if not values:
         return SubstitutedProperties(values=properties)
@@ -66,10 +67,26 @@ def substitute_documents(record: ResourceState, properties: Properties) -> Subst
     )
 
 
+def substitute_and_parse(
+    record: ResourceState, property_name: str, text: str, parse: Callable[[str], Any]
+) -> Any:
+    """Parse a definition file with the variables that the property `property_name` supplies.
+
+    CloudFormation replaces the variables before it parses the file, so `Seconds: ${Delay}` is a number
+    (`DefinitionProcessor` in the Step Functions resource provider). A variable whose value is unknown, secret
+    or a dynamic reference stays in the result, for `substitute_documents` to replace.
+    """
+    known, _ = _split_substitutions(record, property_name)
+    plain = {name: value for name, value in known.items() if not is_hidden(value)}
+    return parse_with_placeholders(apply_substitutions(text, plain), parse)
+
+
 def _split_substitutions(
-    substitutions: Any, property_name: str, no_echo_paths: set[PropertyPath]
+    record: ResourceState, property_name: str
 ) -> tuple[dict[str, Any], re.Pattern[str] | None]:
     """Return the known values by name, and a pattern for the variables without one."""
+    substitutions = get_ignoring_case(record.properties, property_name)
+    no_echo_paths = {casefold_path(leaf) for leaf in record.no_echo_leaves}
     if not isinstance(substitutions, Mapping) or casefold_path((property_name,)) in no_echo_paths:
         return {}, _ANY_VARIABLE
 

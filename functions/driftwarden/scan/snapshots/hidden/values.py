@@ -82,7 +82,11 @@ def _iter_unresolved(
         return
     if isinstance(expected, Mapping) and isinstance(live, Mapping):
         for name, value in expected.items():
-            yield from _iter_unresolved(differ, prop.get_child(name), value, live.get(name, ABSENT))
+            child = prop.get_child(name)
+            actual = live.get(name, ABSENT)
+            if actual is ABSENT and child.has_substitutions:  # `DefinitionString` is read as `Definition`.
+                actual = live.get(child.spec.alternate, ABSENT)
+            yield from _iter_unresolved(differ, child, value, actual)
     elif (elements := index_elements(prop, expected)) is not None:
         yield from _iter_elements(differ, prop, elements, index_elements(prop, live) or {})
     elif not is_externally_managed(prop):
