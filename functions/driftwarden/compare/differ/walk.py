@@ -281,7 +281,7 @@ class ResourceDiffer:
 
     @discard_decisions_if_false
     def _are_lists_equivalent(self, prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:
-        """Compare two lists as they are, and then without the elements that other resources added."""
+        """Compare two lists as they are, and then without the elements that AWS or other resources added."""
         record_equal_elements(prop.path, expected, actual)
         compare_elements = self._build_element_comparator(prop, expected)
         lists = _ListComparator(
@@ -292,7 +292,8 @@ class ResourceDiffer:
         declared = self.template.get_value(prop)
         if lists.are_equivalent(expected, actual, declared):
             return True
-        own_elements = self.remove_sibling_values(prop, expected, actual)
+        # Tags are compared as a plain list if a declared key is unknown.
+        own_elements = self.remove_sibling_values(prop, expected, self.values.drop_aws_tags(prop, actual))
         return own_elements is not actual and lists.are_equivalent(expected, own_elements, declared)
 
     def _build_element_comparator(self, prop: PropertyContext, expected: list[Any]) -> ElementCheck:

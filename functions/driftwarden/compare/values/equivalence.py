@@ -229,6 +229,13 @@ class ValueComparator:
             return tags
         return {key: tag for key, tag in tags.items() if not is_aws_managed_tag(key, self.record)}
 
+    def drop_aws_tags(self, prop: PropertyContext, elements: list[Any]) -> list[Any]:
+        """Return a list without the tags that a service maintains, or the same list if it has none."""
+        kept = [item for item in elements if not self.has_no_user_tags(prop, [item])]
+        if len(kept) == len(elements):
+            return elements
+        return kept
+
     def normalize_policies(self, expected: Any, actual: Any) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return two IAM policies in canonical form.
 

@@ -22,6 +22,6 @@ def is_canonically_equal(expected: Any, actual: Any) -> bool:
     if isinstance(expected, Mapping) and isinstance(actual, Mapping):
         keys = {**expected, **actual}
         return all(is_canonically_equal(expected.get(key, ABSENT), actual.get(key, ABSENT)) for key in keys)
-    if isinstance(expected, list) and isinstance(actual, list):
+    if isinstance(expected, list | tuple) and isinstance(actual, list | tuple):
         return len(expected) == len(actual) and all(map(is_canonically_equal, expected, actual))
     return bool(expected == actual)
