@@ -16,6 +16,7 @@ from tests.support.tables import table
 SKIPPED = Mock(status=RevertStatus.CHANGED, is_partial=False, logical_id="Queue")
 PARTLY_WRITTEN = Mock(status=RevertStatus.CHANGED, is_partial=True, logical_id="Queue")
 REVERTED = Mock(status=RevertStatus.REVERTED, is_partial=False, logical_id="Queue")
+OPEN = Mock(logical_id="Queue", path="Policy")
 RUN = {
     "stack": "Shop",
     "region": "us-east-1",
@@ -48,10 +49,10 @@ def test_run_expires_with_its_findings(fields: Any, have_ended: bool, is_expired
 @table(
     "fields, in_sync, open_findings, is_marked",
     {
-        "verified": ({}, {"Queue"}, [1], True),
-        "not verified": ({}, set(), [1], False),
-        "not reverted": ({"results": [SKIPPED]}, {"Queue"}, [1], False),
-        "no plan": ({"plan_id": None}, {"Queue"}, [1], False),
+        "verified": ({}, {"Queue"}, [OPEN], True),
+        "not verified": ({}, set(), [OPEN], False),
+        "not reverted": ({"results": [SKIPPED]}, {"Queue"}, [OPEN], False),
+        "no plan": ({"plan_id": None}, {"Queue"}, [OPEN], False),
         "nothing is open": ({}, {"Queue"}, [], False),
     },
 )
@@ -64,14 +65,46 @@ def test_only_verified_reverts_close_findings(
     monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
     monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.append(paths))
     environment = Mock()
-    items = [(name, Mock(path="Policy")) for name in ("Queue", "Other")]
+    items = [(name, Mock(path="Policy", dependents=())) for name in ("Queue", "Other")]
     environment.audit_store.get_plan.return_value.plan.list_items.return_value = items
 
     outcomes.record_reverted_findings(
-        Mock(ended_at="2026-01-01T00:00:00Z", **{"results": [REVERTED], **fields}), environment
+        Mock(ended_at="2026-01-01T00:00:00Z", still_drifted=[], **{"results": [REVERTED], **fields}),
+        environment,
     )
 
     assert marked == [{("Queue", "Policy")}] * is_marked
+
+
+@table(
+    "logical_id, path, is_still_drifted, is_marked",
+    {
+        "restored": ("Queue", "Mode", False, True),
+        "a field is restored": ("Queue", "Mode.Size", False, True),
+        "overwritten with another value": ("Queue", "Mode", True, False),
+        "another property": ("Queue", "Model", False, False),
+        "another resource": ("Other", "Mode", False, False),
+    },
+)
+def test_dependent_change_closes_the_finding_that_it_restored(
+    monkeypatch: pytest.MonkeyPatch, logical_id: str, path: str, is_still_drifted: bool, is_marked: bool
+) -> None:
+    marked: set[Any] = set()
+    finding = Mock(logical_id=logical_id, path=path)
+    stored = Mock(content=Mock(open_findings=[finding], scanner=""), update=lambda change: change(None))
+    monkeypatch.setattr(outcomes, "list_in_sync", lambda _: {"Queue"})
+    monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
+    monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.update(paths))
+    environment = Mock()
+    item = Mock(path="Policy", dependents=[Mock(path="Mode")])
+    environment.audit_store.get_plan.return_value.plan.list_items.return_value = [("Queue", item)]
+    remaining = [finding] * is_still_drifted
+
+    outcomes.record_reverted_findings(
+        Mock(ended_at="2026-01-01T00:00:00Z", results=[REVERTED], still_drifted=remaining), environment
+    )
+
+    assert ((logical_id, path) in marked) is is_marked
 
 
 @table(

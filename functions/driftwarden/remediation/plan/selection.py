@@ -7,6 +7,7 @@ to this value without reading AWS again. `PlanIndex` then tells which findings t
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from driftwarden.core.findings import Finding
@@ -69,6 +70,14 @@ class PlanIndex:
         """Return whether a dependent change of an item overwrites a finding's value, with any new value."""
         dependents = self._dependents.get(finding.logical_id, ())
         return overlaps(finding.path, [parse_printed_path(change.path) for change in dependents])
+
+
+def is_undone_by(items: Iterable[PlanItem], finding: Finding) -> bool:
+    """Return whether one of a resource's plan items undoes its finding, directly or by a dependent change."""
+    return any(
+        item.path_segments == finding.path or any(_restores(change, finding) for change in item.dependents)
+        for item in items
+    )
 
 
 def _restores(change: DependentChange, finding: Finding) -> bool:

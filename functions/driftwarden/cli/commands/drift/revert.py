@@ -33,7 +33,7 @@ from driftwarden.remediation.plan.coverage import add_put_back_warnings, add_sco
 from driftwarden.remediation.plan.links import find_linked_resources
 from driftwarden.remediation.plan.partners import complete_request, guard_separate_put_backs
 from driftwarden.remediation.plan.planner import plan_stack
-from driftwarden.remediation.plan.selection import PlanIndex, select_paths, select_resources
+from driftwarden.remediation.plan.selection import PlanIndex, is_undone_by, select_paths, select_resources
 from driftwarden.remediation.text.names import format_stack, summarize_names
 from driftwarden.remediation.text.plans import list_removed, render_revert_plan
 from driftwarden.remediation.text.results import (
@@ -252,15 +252,12 @@ def _may_still_differ(
     report: StackReport, resource: ResourceResult, path: PropertyPath, jobs: Sequence[RevertJob]
 ) -> bool:
     """Return whether a selected path may have a finding that no job reverts."""
-    drifted = [finding.path for finding in report.findings if finding.logical_id == resource.logical_id]
-    in_same_property = [found for found in drifted if matches_path(path[:1], found)]
-    selected = {found for found in in_same_property if matches_path(path, found)}
+    drifted = [finding for finding in report.findings if finding.logical_id == resource.logical_id]
+    in_same_property = [finding for finding in drifted if matches_path(path[:1], finding.path)]
+    selected = [finding for finding in in_same_property if matches_path(path, finding.path)]
     if selected:
-        reverted: set[PropertyPath] = set()
-        for job in jobs:
-            if job.logical_id == resource.logical_id:
-                reverted.update(job.paths)
-        return not selected.issubset(reverted)
+        items = [item for job in jobs if job.logical_id == resource.logical_id for item in job.items]
+        return not all(is_undone_by(items, finding) for finding in selected)
 
     if in_same_property:
         return True  # The rest of the path may be mistyped.
