@@ -142,7 +142,7 @@ def _is_implied_by_absence(record: ResourceState, prop: PropertyContext, value: 
     # These values are compared in a converted form, or as a part of another property.
     if spec.successor or spec.normalize or prop.schema_path[0] in prop.rules.substitutions.values():
         return True
-    if spec.ignored_if and spec.ignored_if(record.properties):
+    if spec.may_be_omitted or (spec.ignored_if and spec.ignored_if(record.properties)):
         return True
     # An unknown value is reported as such, and a controller may unset an optional one.
     is_optional = not (prop.shape.required or prop.create_only or prop.deprecated)

@@ -56,7 +56,7 @@ def _is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext,
         return True
     if isinstance(expected, SecretText) and prop.never_read_back and _may_be_omitted(prop):
         return True
-    if _is_uncovered(comparator, prop):
+    if _is_uncovered(comparator, prop) or _is_optional_in_response(prop):
         return True
     # AWS never returns some template values. It did return a captured value, so its loss counts.
     if not comparator.baseline_read_from_aws:
@@ -74,6 +74,11 @@ def _is_equivalent_to_absent(comparator: ValueComparator, prop: PropertyContext,
 def _is_uncovered(comparator: ValueComparator, prop: PropertyContext) -> bool:
     # A captured value shows that AWS returns the field, even if the schema lacks it.
     return prop.is_unread or (prop.is_unknown_field and not comparator.baseline_read_from_aws)
+
+
+@trace_rule("Another field determines this value, and AWS does not always return it.")
+def _is_optional_in_response(prop: PropertyContext) -> bool:
+    return prop.spec.may_be_omitted
 
 
 @trace_rule(
