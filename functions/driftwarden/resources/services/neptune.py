@@ -11,7 +11,8 @@ from driftwarden.resources.services.rds.docdb_neptune import (
 from driftwarden.resources.services.rds.modify import PARAMETER_GROUP_WARNING, UNSET_REFUSAL
 from driftwarden.resources.services.rds.parameter_groups import build_default_reader
 from driftwarden.resources.services.rds.reboots import REBOOT
-from driftwarden.resources.spec.citations import SCHEMA_DEFAULT
+from driftwarden.resources.spec.citations import SCHEMA_DEFAULT, UNDOCUMENTED
+from driftwarden.resources.spec.controllers import accept_upgraded_group
 from driftwarden.resources.spec.converters import drop_empty_result, pick
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop
@@ -26,6 +27,9 @@ DB_INSTANCE = build_instance_type(
             warn=PARAMETER_GROUP_WARNING,
             write=MODIFY_INSTANCE,
             refuse=UNSET_REFUSAL,
+            controlled_by=accept_upgraded_group("DBClusterIdentifier"),
+            survives_deploy=True,
+            evidence=UNDOCUMENTED,
         ),
         "DBSubnetGroupName": Prop(response_path="DBSubnetGroup.DBSubnetGroupName"),
         "DeletionProtection": Prop(write=MODIFY_INSTANCE, unset=False),

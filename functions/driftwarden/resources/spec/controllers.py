@@ -6,13 +6,17 @@ Such a change is not drift. For example, RDS upgrades `EngineVersion` from 16.3 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup, list_or_empty, refers_to
+
+_DEFAULT_GROUP: Final = re.compile(r"default[.:].*\d(?:\.x)?(?P<variant>\D*)")
+"""A group that AWS owns. A variant, as in `default.redis7.cluster.on`, is chosen by the user."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,6 +83,28 @@ def is_undeclared(value: ControlledValue) -> bool:
 def accept_new_default(old: Any, new: Any) -> Controller:
     """Build a rule for a default that AWS changed on existing resources. It skips declared values."""
     return accept_if(lambda value: value.declared is ABSENT and (value.expected, value.actual) == (old, new))
+
+
+def accept_upgraded_group(*version_sources: str) -> Controller:
+    """Build a rule for an undeclared parameter group or option group that follows the engine's version.
+
+    An upgrade moves a database from `default.postgres14` to `default.postgres17`. That is no edit of its own,
+    because the version is reported. If the template does not determine the version, the new group is the only
+    sign of the upgrade, and so it stays drift.
+
+    Args:
+        *version_sources: The properties besides `EngineVersion` that determine the version, such as the
+            cluster of an instance.
+    """
+
+    def is_upgrade(value: ControlledValue) -> bool:
+        has_version = any(value.record.properties.get(name) for name in ("EngineVersion", *version_sources))
+        old, new = (_DEFAULT_GROUP.fullmatch(str(name)) for name in (value.expected, value.actual))
+        if value.declared is not ABSENT or not (has_version and old and new):
+            return False
+        return old["variant"] == new["variant"]
+
+    return accept_if(is_upgrade)
 
 
 def accept_new_options(key: str) -> Controller:

@@ -10,7 +10,7 @@ from driftwarden.resources.services.rds.modify import check_no_pending_changes
 from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.controllers import accept_if, accept_upgraded_group
 from driftwarden.resources.spec.converters import drop_empty_result, map_items, pick, pluck, tag_list
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
@@ -156,6 +156,8 @@ CACHE_CLUSTER = ResourceType(
             response_path="CacheParameterGroup.CacheParameterGroupName",
             write=_MODIFY,
             initial_value=build_default_group("CacheParameterGroupName"),
+            controlled_by=accept_upgraded_group(),
+            survives_deploy=True,
             never_defaulted=True,
             inherited_from=("SnapshotName",),
             evidence=TEMPLATE_REFERENCE,

@@ -12,7 +12,7 @@ from driftwarden.resources.services.rds.dependencies import CLUSTER_DEPENDENCIES
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.spec.children import Child, ChildCollection, ChildRead, DeclaredBy, ParentType
 from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
-from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.controllers import accept_if, accept_upgraded_group
 from driftwarden.resources.spec.converters import drop_empty_result, flag, pick, pluck, tag_list, wrap_in
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
@@ -184,6 +184,8 @@ DB_CLUSTER = ParentType(
             write=_MODIFY,
             refuse=modify.UNSET_REFUSAL,
             initial_value=build_default_group("DBClusterParameterGroupName"),
+            controlled_by=accept_upgraded_group(),
+            survives_deploy=True,
             never_defaulted=True,
             inherited_from=_SOURCES,
             evidence=RECORDED,

@@ -10,7 +10,7 @@ from driftwarden.resources.services.rds import cluster_members, common, maintena
 from driftwarden.resources.services.rds.reboots import REBOOT
 from driftwarden.resources.services.rds.watched import build_cluster_fields
 from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
-from driftwarden.resources.spec.controllers import accept_if
+from driftwarden.resources.spec.controllers import accept_if, accept_upgraded_group
 from driftwarden.resources.spec.converters import pluck, tag_list
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group
@@ -71,6 +71,8 @@ _CLUSTER: Final[Mapping[str, Prop]] = {
         write=MODIFY_CLUSTER,
         refuse=modify.UNSET_REFUSAL,
         initial_value=build_default_group("DBClusterParameterGroupName"),
+        controlled_by=accept_upgraded_group(),
+        survives_deploy=True,
         never_defaulted=True,
         inherited_from=common.CLUSTER_SOURCES,
         evidence=RECORDED,
