@@ -309,6 +309,7 @@ SERVICE = ResourceType(
     evidence="UpdateService reference",
     uncaptured=("VpcLatticeConfigurations",),
     creation_marker="createdAt",
+    read_formats={"DesiredCount": 1},
     properties={
         "AvailabilityZoneRebalancing": Prop(
             write=_SERVICE,
