@@ -102,7 +102,8 @@ def accept_upgraded_group(*version_sources: str) -> Controller:
         old, new = (_DEFAULT_GROUP.fullmatch(str(name)) for name in (value.expected, value.actual))
         if value.declared is not ABSENT or not (has_version and old and new):
             return False
-        return old["variant"] == new["variant"]
+        old_version, new_version = (list(map(int, re.findall(r"\d+", name[0]))) for name in (old, new))
+        return old["variant"] == new["variant"] and old_version <= new_version
 
     return accept_if(is_upgrade)
 
