@@ -71,6 +71,6 @@ def test_reader_error_reports_location(
         record, ReadAccess(region="r", clients=Clients(region="r"), rate_limiter=RateLimiter()), {}
     )
     assert isinstance(result, ReadFailure)
-    assert "ValueError at driftwarden.read.api:" in result.reason
+    assert "ValueError at driftwarden.read.ownership:" in result.reason
     assert "reading Jobs (AWS::SQS::Queue) failed" in caplog.text
     assert SECRET not in caplog.text + result.reason
