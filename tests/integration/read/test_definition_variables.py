@@ -116,6 +116,18 @@ def test_rest_is_compared_beside_a_hidden_number(
 
 @pytest.mark.parametrize("form", ["json", "string"])
 @pytest.mark.parametrize("kind", HIDDEN)
+def test_revert_is_offered_only_if_the_definition_can_be_written(
+    account: Account, machine: Machine, form: str, kind: str
+) -> None:
+    machine.deploy(form, Delay=HIDDEN[kind])
+    machine.edit("Comment", "edited")
+    (finding,) = account.scan().findings
+    account.run("drift", "Shop", "--revert", "--yes")
+    assert finding.revertible == (machine.read() == DEPLOYED)
+
+
+@pytest.mark.parametrize("form", ["json", "string"])
+@pytest.mark.parametrize("kind", HIDDEN)
 def test_snapshot_finds_an_edit_of_a_hidden_number(
     account: Account, machine: Machine, form: str, kind: str
 ) -> None:

@@ -56,6 +56,8 @@ def has_write(result: ResourceScanResult, difference: Difference, scanner: Resou
         return True  # `may_restore` decides about a deleted resource.
     if difference.kind is Kind.ADDITION:
         return _has_child_removal(result, difference)
+    if result.resolved_baseline and difference.path[0] in result.resolved_baseline.unwritable:
+        return False
     if scanner.unique_values.find_holder(result.record, difference, scanner.state.records.values()):
         return False
     if _is_dependent(result, difference):
