@@ -116,6 +116,15 @@ def test_scaling_from_the_console_may_reach_zero(shop: Shop) -> None:
     assert (shop.scale(2, 0, 0, 3, 0), shop.status) == ([], 0)
 
 
+def test_stop_is_not_called_undone_when_scaling_starts_to_allow_it(shop: Shop) -> None:
+    assert shop.scale(2, 0) == STOPPED
+    shop.minimum = 0
+    assert shop.scale(0) == [("resolved", None)]
+    email = shop.messages[-1]["email"]
+    assert "The count is still zero, which auto scaling now allows." in email
+    assert "undo" not in email
+
+
 def test_declared_scaling_to_zero_needs_no_permission(shop: Shop) -> None:
     shop.release(declared_minimum=0)
     shop.scaling_error = "AccessDeniedException"
