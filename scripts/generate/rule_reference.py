@@ -154,7 +154,8 @@ _CODED_RULES: Final = {
     "ADD-PUBLIC": (_ANY, "An added child is public"),
     "B-SG-CLOSED": (
         _GROUP,
-        "A rule is removed, and no live rule has its ports. SSH, RDP and ICMP are exempt",
+        "A rule is removed, and no live rule has its ports. IPv6 does not replace IPv4. SSH, RDP and ICMP "
+        "are exempt",
     ),
     "B-SG-OUT": (_GROUP, "A group that declares no outbound rules has others in place of EC2's default rule"),
     "B-SIZE": (_ANY, "A number grows or shrinks 50-fold, or goes from 0 to 1,000. Exempt as for `B-ZERO`"),

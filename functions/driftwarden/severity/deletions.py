@@ -61,7 +61,7 @@ BUCKET_NAME_TAKEN: Final = build_severity(
     SeverityLevel.CRITICAL,
     Wording(
         title="another account took the bucket's name",
-        consequence="clients that still use the name may send their data to that account",
+        consequence="clients may send their data to that account, and a new bucket needs another name",
     ),
 )
 
