@@ -63,6 +63,7 @@ _NAME_TAKEN_RULE: Final = "D-NAME"
 _PLAIN_DELETION_RULES: Final = (_DELETION_RULE, _NAME_TAKEN_RULE, "D-SECRET", "D-VAULT")
 """Their titles say only that the resource was deleted."""
 _PROTOCOLS: Final = {"tcp": "", "6": "", "udp": "UDP ", "17": "UDP "}
+_CLOSED_PORT_RULE: Final = "B-SG-CLOSED"
 _PUBLIC_PORT_RULES: Final = ("P-SG-ADMIN", "P-SG-RISK", "P-SG-WEB", "P-SG-OTHER")
 _TRAFFIC_RULE_PATH: Final = re.compile(
     r'gress\."?(?P<IpProtocol>all|tcp|udp):(?:(?P<FromPort>\d+)(?:-(?P<ToPort>\d+))?:)?'
@@ -125,7 +126,7 @@ def build_summary(finding: Finding) -> Summary:
     summary = Summary.from_tenses(
         _describe_fields(finding, change, is_past=False), _describe_fields(finding, change, is_past=True)
     )
-    rule_title = _get_rule_title(severity)
+    rule_title = _get_rule_title(severity, finding.path)
     if rule_title and (change.is_nested or _needs_rule_title(severity)):
         return Summary(rule_title).add_detail(summary)
     return summary
@@ -254,7 +255,7 @@ def summarize_path(resource_type: str, path: PropertyPath, severity: Severity) -
     if ports and severity.rule in _PUBLIC_PORT_RULES:
         return Summary(f"{ports} open to the internet", omits_property=True)
     text = _describe_path(resource_type, remove_target(path))
-    rule_title = _get_rule_title(severity)
+    rule_title = _get_rule_title(severity, path)
     if not rule_title:
         return Summary(text)
     if path == (UNMANAGED_PATH,):
@@ -356,6 +357,7 @@ def find_further_reason(severity: Severity, title: str = "", *, is_deleted: bool
     """
     wording = severity.get_wording()
     is_reworded = bool(title) and severity.rule in (*_PUBLIC_PORT_RULES, FOREIGN_ACCOUNT_RULE)
+    is_reworded |= bool(title) and severity.rule == _CLOSED_PORT_RULE and not is_deleted
     is_deletion = is_deleted and severity.rule in _PLAIN_DELETION_RULES
     is_filler = severity.rule in (DEFAULT_SEVERITY.rule, ZERO.rule)  # Such as "behaviour may differ".
     if wording.title in ("", title) or is_reworded or is_deletion or is_filler:
@@ -363,11 +365,16 @@ def find_further_reason(severity: Severity, title: str = "", *, is_deleted: bool
     return severity.reason
 
 
-def _get_rule_title(severity: Severity) -> str:
-    """Return the title of a severity's rule, or "" if the change says more."""
+def _get_rule_title(severity: Severity, path: PropertyPath = ()) -> str:
+    """Return the title of a severity's rule, or "" if the change says more. `path` can name a closed port."""
     if severity.rule == _DELETION_RULE:
         return ""  # The finding has a path, so only a child was deleted.
-    return escape_controls(severity.get_wording().title)
+    title = escape_controls(severity.get_wording().title)
+    if severity.rule == _CLOSED_PORT_RULE:
+        ports = _describe_ports(_parse_traffic_rule(format_path(path)))
+        if ports.endswith(" is"):
+            return title.replace("a port", ports.removesuffix(" is"))
+    return title
 
 
 def _describe_deletion(resource_type: str, severity: Severity) -> Summary:

@@ -95,7 +95,8 @@ def test_closed_port_is_high_and_its_revert_warns(
 
     assert len(cloud.scan()) == 1
     assert "HIGH" in cloud.alerts
-    assert f"a port lost its last {word} rule" in cloud.alerts.lower()
+    port = "port 443" if is_inline else "a port"
+    assert f"{port} lost its last {word} rule" in cloud.alerts.lower()
     assert cloud.revert(findings=cloud.get_offered_ids()) == [f"AuthorizeSecurityGroup{direction}"]
     assert "REOPENS ACCESS" in cloud.text
 
