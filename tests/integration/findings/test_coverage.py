@@ -113,11 +113,13 @@ def test_empty_stack_alerts_once_and_ends_each_finding_with_a_warning(
     stack.destroy()
     if isinstance(stack, WatchedCloudFormationStack):
         stack.api.deploy("Shop", {}).set_status("REVIEW_IN_PROGRESS")
+        notices = ["stackDestroyed", "coverageLost"]  # The empty stack has a new id.
     else:
+        notices = ["coverageLost"]
         monkeypatch.setattr(stack, "build_template", dict)
         stack.save_state()
     (alert,) = stack.scan()
-    assert [notice["kind"] for notice in alert["notices"]] == ["coverageLost"]
+    assert [notice["kind"] for notice in alert["notices"]] == notices
     (closed,) = alert["closed"]
     assert (closed["type"], closed["remainsLive"], alert["unverified"]) == (TYPES["Role"], True, [])
     assert not stack.scan()

@@ -336,6 +336,8 @@ def test_finding_stays_open_when_a_new_stack_imports_its_resource(monkeypatch: p
     before = alert_edit(stack, "Handler")
     stack.destroy()
     stack.deploy()
+    (alert,) = stack.scan()
+    assert (alert["kind"], list_ends([alert])) == ("destroyed", [])
     assert_still_open(stack, before)
 
 

@@ -251,7 +251,9 @@ class NoOpRateLimiter(RateLimiter):
 
 @cache
 def _get_clients(region: str) -> Clients:
-    return Clients(region=region)
+    clients = Clients(region=region)
+    clients.account_id = "123456789012"  # A read of a bucket names its owner, and no recording has STS.
+    return clients
 
 
 @pytest.fixture(autouse=True)
