@@ -122,14 +122,19 @@ def _enable_two_regions(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "list_enabled_regions", lambda _, **__: ["us-east-1", "eu-west-1"])
 
 
+_ORIGINAL_LOGGERS = [
+    (logger, [*logger.handlers], logger.level, logger.propagate)
+    for logger in map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))
+]
+"""Saved before any test, because a module's fixture can run a handler before its first test is set up."""
+
+
 @contextmanager
 def _restore_loggers() -> Iterator[None]:
     """Undo the process-wide logging setup of the Lambda runtime, which would hide later CLI warnings."""
-    loggers = map(logging.getLogger, ("driftwarden", "botocore", "boto3", "urllib3"))
-    saved = [(logger, [*logger.handlers], logger.level, logger.propagate) for logger in loggers]
     yield
-    for logger, handlers, level, propagate in saved:
-        logger.handlers, logger.propagate = handlers, propagate
+    for logger, handlers, level, propagate in _ORIGINAL_LOGGERS:
+        logger.handlers, logger.propagate = [*handlers], propagate
         # Setting a level visits every logger of the process.
         if logger.level != level:
             logger.setLevel(level)

@@ -69,11 +69,13 @@ def iter_faults(type_name: str, reader: str) -> Iterator[str]:
     objects = iter_objects(root, (), set()) if get_declaration(type_name) else [(root, ())]
     for prop, path in objects:
         fields = {name: prop.get_child(name) for name in (*prop.shape.properties, FUTURE_FIELD)}
-        # A converted value is compared under another name, and a map can have any key.
+        # A converted value is compared under another name, and a map can have any key. A value that AWS may
+        # omit follows from another field, which is compared.
         names = [
             name
             for name, field in fields.items()
             if not (field.read_only or field.spec.successor or field.spec.normalize)
+            and not field.spec.may_be_omitted
             and name not in root.rules.substitutions.values()
             and prop.get_schema_name(name) == name
             and not (name == FUTURE_FIELD and prop.shape.is_map)

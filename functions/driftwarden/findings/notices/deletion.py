@@ -127,8 +127,10 @@ def _update_unsent_notice(history: FindingHistory, deletion: StackDeletion) -> F
     current = _build_notice(history, deletion)
     notices = []
     for notice in history.pending_notices:
-        is_outdated = notice.kind == current.kind and notice.fingerprint in ("", current.fingerprint)
-        notices.append(current if is_outdated else notice)
+        if notice.kind == current.kind and notice.fingerprint in ("", current.fingerprint):
+            notices.append(current)
+        else:
+            notices.append(notice)
     return history.model_copy(update={"pending_notices": notices})
 
 
@@ -137,11 +139,12 @@ def _build_notice(history: FindingHistory, deletion: StackDeletion) -> Notice:
     if deletion.returned_at:
         summary = "The stack was deleted, and now exists again. Check its resources: their data may be gone."
     sentences = (summary, _describe_author(deletion), describe_retained(history, deletion.found_at))
+    author = deletion.who.name if deletion.who else ""
     return Notice(
         kind="stackDestroyed",
         message=" ".join(filter(None, sentences)),
         fingerprint=format_timestamp(deletion.found_at),
-        author=deletion.who.name if deletion.who else "",
+        author=author,
     )
 
 
