@@ -116,7 +116,11 @@ def _find_short_lived(
         deletion = deletions.get(member.stack_id)
         if deletion is None:
             continue
-        times = [deletion.appeared_at]
+        times = []
+        # Only a re-creation counts from the previous one. Otherwise, re-creating an old stack would keep its
+        # deletion from alerting for a week.
+        if deletion.returned_at:
+            times.append(deletion.appeared_at)
         # If the stack was missing for a run and has returned, the member's time is that of the new stack.
         if not (deletion.returned_at and is_before(deletion.intact_at, member.appeared_at)):
             times.append(member.appeared_at)

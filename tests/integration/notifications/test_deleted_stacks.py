@@ -199,6 +199,14 @@ class TestRecreation:
         fleet.deploy("Shop0")
         assert [alert["kind"] for alert in run(fleet)] == ["destroyed"]
 
+    def test_old_stack_that_is_deleted_soon_after_its_recreation_alerts(self, fleet: Shops) -> None:
+        recreate(fleet, "Shop0")
+        run(fleet)
+        fleet.wait(72)
+        delete(fleet, "Shop0", "mallory")
+        (alert,) = run(fleet)
+        assert "deleted by mallory" in alert["text"]
+
     def test_change_event_can_find_it_first(self, fleet: Shops) -> None:
         recreate(fleet, "Shop0")
         (alert,) = fleet.send_event("Shop0", "Queue") + run(fleet)
