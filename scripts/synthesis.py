@@ -100,8 +100,13 @@ def synthesize(
     lambda_quotas: str | None = None,
     add: Callable[[Any], object] | None = None,
     validated: bool = False,
+    path_metadata: bool = False,
 ) -> SynthesizedApp:
-    """Synthesize the app without bundling. `validated` enables the CDK's slow template validation."""
+    """Synthesize the app without bundling.
+
+    `validated` enables the CDK's slow template validation. `path_metadata` adds each resource's construct
+    path to the templates, as the CDK's CLI does.
+    """
     import aws_cdk as cdk
 
     from infra.app import build_app
@@ -109,6 +114,7 @@ def synthesize(
 
     flags = json.loads((ROOT / "cdk.json").read_text())["context"]
     context = {**flags, "config": str(config), "target": target, "aws:cdk:bundling-stacks": []}
+    context["aws:cdk:enable-path-metadata"] = path_metadata
     if lambda_quotas:
         context[QUOTAS_CONTEXT] = lambda_quotas
     app = cdk.App(outdir=str(out), context=context, builtin_cloud_formation_validation=validated)

@@ -14,6 +14,8 @@ from .tables import WatchedStack
 
 MAX_SCANNERS_PER_STACK: Final = 48
 """CloudFormation allows 500 resources in a stack. A scanner with a secret has 10, and some are shared."""
+HUB_REVERTS_PARAMETER: Final = "HubReverts"
+"""The main stack's parameter that creates the revert role of an organization's fleets in this account."""
 
 
 def assign_scanner_stacks(config: DeploymentConfig) -> dict[int, list[WatchedStack]]:

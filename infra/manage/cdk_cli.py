@@ -71,8 +71,8 @@ class CdkCli:
         if process.returncode:
             raise CdkFailed(f"`cdk {arguments[0]}` failed. Its output above has the cause.")
 
-    def capture(self, arguments: Sequence[str]) -> str:
-        """Run a command like `run`, and return its standard output. If it fails, print that instead."""
+    def run_quietly(self, arguments: Sequence[str]) -> None:
+        """Run a command like `run`, and print its standard output only if it fails."""
         with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
             try:
                 self.run(arguments, stdout=output)
@@ -80,5 +80,3 @@ class CdkCli:
                 output.seek(0)
                 click.echo(output.read(), nl=False)
                 raise
-            output.seek(0)
-            return output.read()

@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import sys
-import textwrap
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -34,7 +33,12 @@ from driftwarden.deployment.lookup import (
 )
 from driftwarden.deployment.region_search import RegionCache
 
-from ..config.layout import is_whole_organization, list_dependent_stacks, list_stack_set_targets
+from ..config.layout import (
+    HUB_REVERTS_PARAMETER,
+    is_whole_organization,
+    list_dependent_stacks,
+    list_stack_set_targets,
+)
 from ..config.memory import QUOTAS_CONTEXT
 from ..config.models import DeploymentConfig, load_config
 from ..config.review import reject_placeholders
@@ -48,11 +52,12 @@ from .bootstrap import (
 from .cdk_cli import INFRA_DIR, CdkCli
 from .failed_stacks import list_named_stacks
 from .lambda_quotas import find_lambda_quotas
-from .permission_summary import summarize_permissions
+from .other_regions import refuse_second_deployment
+from .review import format_location, review_changes
+from .template_changes import StackChange, compare_stacks
+from .url_tokens import TokenMask
 
 _PREVIEW_ARGUMENTS: Final = re.compile(r"--no-execute|--execute[= ]false|prepare-change-set")
-_NO_DIFFERENCES: Final = re.compile(r"Number of stacks with differences: 0$", re.MULTILINE)
-_LINE_WIDTH: Final = 100
 _WAITER_CONFIG: Final = {"Delay": 3, "MaxAttempts": 1200}
 
 
@@ -120,16 +125,35 @@ def deploy(
         _print_next_steps(clients, config, options.assembly, profile)
 
 
+@contextmanager
+def _explain_missing_input() -> Iterator[None]:
+    """Tell an unattended deploy how to go on. Click's own message is only `Aborted!`."""
+    try:
+        yield
+    except click.Abort as error:
+        if not isinstance(error.__context__, EOFError):
+            raise
+        click.echo()
+        raise click.ClickException(
+            "There is no input to answer this question, so nothing was deployed. To deploy without "
+            "questions, run: make deploy ARGS=--yes"
+        ) from error
+
+
+@_explain_missing_input()
 def run_deploy(cdk: CdkCli, config: DeploymentConfig, options: DeployOptions) -> None:
     """Ask all questions, bootstrap if needed, run `cdk deploy`, and delete the stacks that are left over.
 
     Raises:
         click.Abort: The user declined. Nothing was deployed.
+        click.ClickException: A question has no input. Nothing was deployed.
         CdkFailed: A CDK command failed.
-        ConfigurationError: The configuration or the bootstrap stack is unusable, or a request failed.
+        ConfigurationError: The configuration or the bootstrap stack is unusable, the deployment is in another
+            region, or a request failed.
     """
     clients = cdk.clients
     _check_target(config, is_local=options.is_local)
+    refuse_second_deployment(clients, config.defaults.deployment)
     _review_removals(clients, config, ask=not (options.yes or options.is_preview))
 
     context = dict(options.context)
@@ -143,11 +167,20 @@ def run_deploy(cdk: CdkCli, config: DeploymentConfig, options: DeployOptions) ->
         else:
             bootstrap = _review_bootstrap(clients, config, options)
 
-    # This comes first, because the CDK would take the permissions of a failed stack for deployed ones.
+    # This comes first, because the template of a failed stack would otherwise count as deployed.
     _delete_failed_stacks(clients, config, options)
-    arguments = _review_assembly(cdk, config, options, context)
-    arguments += _build_deploy_options(clients, config, options.cdk_arguments)
-    command = ["deploy", "--all", *arguments, *options.cdk_arguments]
+    click.echo("Building the templates and comparing them with the deployed ones ...")
+    _synthesize(cdk, options, context)
+    parameters = _find_parameters(clients, config)
+    changes = _compare_with_deployment(clients, config, options.assembly, parameters)
+    mask = TokenMask(changes)
+    ask = not (options.yes or options.require_approval or options.is_local)
+    review_changes(changes, mask, options.assembly / "changes.diff", clients, config, ask=ask)
+
+    command = _build_deploy_command(config, options, parameters, has_tokens=mask.has_tokens)
+    if mask.has_tokens:
+        log = cdk.log or partial(click.echo, nl=False)
+        cdk = replace(cdk, log=lambda line: log(mask.apply(line)))
     if options.is_preview:
         cdk.run(command)
         return
@@ -250,37 +283,37 @@ def _delete_failed_stacks(clients: Clients, config: DeploymentConfig, options: D
             f"{', '.join(names)} must be deleted first, and a preview deletes nothing. Run `make deploy`."
         )
     if not options.yes:
-        click.confirm(f"Delete {', '.join(names)} in {_format_location(clients)}, and deploy?", abort=True)
+        click.confirm(f"Delete {', '.join(names)} in {format_location(clients)}, and deploy?", abort=True)
     delete_stacks(clients, names)
 
 
-def _format_location(clients: Clients) -> str:
-    return f"{clients.region} of account {clients.account_id}"
-
-
-def _review_assembly(
-    cdk: CdkCli, config: DeploymentConfig, options: DeployOptions, context: Mapping[str, str]
-) -> list[str]:
-    """Have the permissions approved, now or by the CDK, and return the matching arguments of `cdk deploy`."""
-    synthesis = [f"--context={key}={value}" for key, value in context.items()]
-    synthesis.append(f"--output={options.assembly}")
+def _synthesize(cdk: CdkCli, options: DeployOptions, context: Mapping[str, str]) -> None:
+    arguments = [f"--context={key}={value}" for key, value in context.items()]
+    arguments.append(f"--output={options.assembly}")
     if options.app:
-        synthesis.append(f"--app={options.app}")
-    if options.require_approval:
-        _print_permissions(config)
-        arguments = [*synthesis, f"--require-approval={options.require_approval}"]
-        if options.yes:
-            arguments.append("--yes")
-        return arguments
+        arguments.append(f"--app={options.app}")
+    # With --ci, the CDK's messages go to stdout, and its errors still go to stderr.
+    cdk.run_quietly(["synth", "--quiet", "--ci", *arguments])
 
-    click.echo("Building the templates and comparing their permissions with the deployed ones ...")
-    # With --ci, the differences go to stdout, and errors still go to stderr.
-    diff = ["diff", "--security-only", "--method=template", "--no-fail", "--ci", "--no-color"]
-    changes = cdk.capture([*diff, *synthesis])
-    path = options.assembly / "permission-changes.txt"
-    review_permissions(changes, path, cdk.clients, config, ask=not (options.yes or options.is_local))
-    # Deploy the assembly that was reviewed instead of synthesizing another.
-    return [f"--app={options.assembly}", "--require-approval=never"]
+
+def _find_parameters(clients: Clients, config: DeploymentConfig) -> dict[str, str]:
+    """Return the values of the main stack's parameters, which depend on the account."""
+    if not any(fleet.revert_units for fleet in config.fleets):
+        return {}
+    if needs_revert_role(clients, config):
+        return {HUB_REVERTS_PARAMETER: "yes"}
+    return {HUB_REVERTS_PARAMETER: "no"}
+
+
+def _compare_with_deployment(
+    clients: Clients, config: DeploymentConfig, assembly: Path, parameters: Mapping[str, str]
+) -> list[StackChange]:
+    try:
+        dependents = describe_deployment(clients, config.defaults.deployment).dependents
+    except DeploymentNotFound:
+        dependents = ()
+    names = [stack.name for stack in dependents]
+    return compare_stacks(clients, assembly, deployed=names, parameters=parameters)
 
 
 def _parse_context(entries: Sequence[str]) -> dict[str, str]:
@@ -299,22 +332,26 @@ def _check_target(config: DeploymentConfig, *, is_local: bool) -> None:
         raise ConfigurationError("target=local works only on the emulator. Start it with `make emulator`.")
 
 
-def _build_deploy_options(
-    clients: Clients, config: DeploymentConfig, cdk_arguments: Sequence[str]
+def _build_deploy_command(
+    config: DeploymentConfig, options: DeployOptions, parameters: Mapping[str, str], *, has_tokens: bool
 ) -> list[str]:
-    """Return the options of `cdk deploy` that depend on the account and the terminal."""
-    options = []
-    if any(fleet.revert_units for fleet in config.fleets):
-        hub_reverts = "no"
-        if needs_revert_role(clients, config):
-            hub_reverts = "yes"
-        options.append(f"--parameters={config.defaults.deployment}:HubReverts={hub_reverts}")
+    """Return the arguments that deploy the reviewed assembly, instead of synthesizing another."""
+    approval = options.require_approval or "never"
+    command = ["deploy", "--all", f"--app={options.assembly}", f"--require-approval={approval}"]
+    if options.require_approval and options.yes:
+        command.append("--yes")
+    for name, value in parameters.items():
+        command.append(f"--parameters={config.defaults.deployment}:{name}={value}")
+    if has_tokens:
+        # Only stderr is masked, and the CDK writes to stdout if it finds the variable CI.
+        command.append("--no-ci")
 
-    has_progress_bar = not os.environ.get("CI") and sys.stderr.isatty()
-    if not has_progress_bar and "--progress" not in " ".join(cdk_arguments):
+    # The progress bar shortens a subscription's path, so the token in it could not be found and masked.
+    has_progress_bar = not has_tokens and not os.environ.get("CI") and sys.stderr.isatty()
+    if not has_progress_bar and "--progress" not in " ".join(options.cdk_arguments):
         # Otherwise the CDK prints every stack event.
-        options.append("--progress=errors-only")
-    return options
+        command.append("--progress=errors-only")
+    return [*command, *options.cdk_arguments]
 
 
 def _print_next_steps(
@@ -348,44 +385,6 @@ def needs_revert_role(clients: Clients, config: DeploymentConfig) -> bool:
         if not has_stack and not is_whole_organization(parents):
             return False
     return True
-
-
-def review_permissions(
-    changes: str, path: Path, clients: Clients, config: DeploymentConfig, *, ask: bool
-) -> None:
-    """Save the output of `cdk diff --security-only`, say what the roles may do, and ask once for all stacks.
-
-    Raises:
-        click.Abort: The user declined, or there is no input.
-    """
-    path.write_text(changes, encoding="utf-8")
-    if _NO_DIFFERENCES.search(changes):
-        click.echo("This update adds no permissions.")
-        return
-
-    click.echo(f"This update adds permissions in {_format_location(clients)}:")
-    for section in changes.split("\nStack ")[1:]:
-        added = section.count("\n│ + │")
-        removed = section.count("\n│ - │")
-        click.echo(f"  {section.split()[0]}: {added} IAM statements added, {removed} removed")
-    click.echo(f"All changes are in {path}")
-    _print_permissions(config)
-
-    while ask:
-        answer = click.prompt("Deploy them", type=click.Choice(["yes", "no", "show"], case_sensitive=False))
-        if answer == "no":
-            raise click.Abort
-        if answer == "yes":
-            return
-        click.echo_via_pager(changes)
-
-
-def _print_permissions(config: DeploymentConfig) -> None:
-    width = min(shutil.get_terminal_size().columns, _LINE_WIDTH)
-    for paragraph in summarize_permissions(config):
-        click.echo()
-        click.echo(textwrap.fill(paragraph, width, break_long_words=False, break_on_hyphens=False))
-    click.echo()
 
 
 def prepare_update(clients: Clients, config: DeploymentConfig) -> None:
@@ -435,7 +434,7 @@ def destroy(config: Path, name: str | None, profile: str | None, region: str | N
     keys = resources["AWS::KMS::Key"]
     names = [stack.name for stack in stacks if stack.may_be_deleted]
     if not yes:
-        location = _format_location(clients)
+        location = format_location(clients)
         click.confirm(f"Delete {', '.join(names)} in {location}? Reports are retained.", abort=True)
 
     # The main stack is the last one. The others import its exports.

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct
@@ -11,14 +9,13 @@ from constructs import Construct
 from driftwarden.deployment.reverts import REVERT_ROLE_NAME
 
 from ..approval.stack_access import build_revert_denies
+from ..config.layout import HUB_REVERTS_PARAMETER
 from ..config.models import DeploymentConfig
 from ..iam.fleet_reader import list_local_bucket_arns
 from ..iam.principals import create_hub_principal
 from ..iam.revert import grant_account_writes
 from ..shared.context import DeploymentResources
 from ..shared.stack import apply_condition
-
-HUB_REVERTS_PARAMETER: Final = "HubReverts"
 
 
 def add_hub_reverter(stack: cdk.Stack, config: DeploymentConfig, resources: DeploymentResources) -> None:

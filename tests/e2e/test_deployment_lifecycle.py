@@ -110,7 +110,9 @@ def test_redeploy_with_other_stacks_and_destroy(tutorial: Tutorial) -> None:
 
     output = terminal.deploy("Shop", '[[fleets]]\nname = "books"\nsource = "cdkd"\ninclude = ["Ledger"]\n')
     assert output.endswith("driftwarden scan\n")
-    assert re.search(r"\n  Driftwarden-fleets: [1-9]\d* IAM statements added, 0 removed\n", output)
+    assert re.search(r"\n  Driftwarden-fleets: created, with [1-9]\d* resources\n", output)
+    assert re.search(r"\n  Driftwarden-scanners-\d+: deleted, with [1-9]\d* resources\n", output)
+    assert f":{sandbox.INBOX} will no longer get" in " ".join(output.split())
     assert "Reverts are off" in output
     assert f"no longer has:\n  stack {sandbox.STACK} (" in output
     assert "CDKToolkit" not in output, "the tutorial's deploy has bootstrapped the account"

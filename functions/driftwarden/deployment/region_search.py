@@ -53,7 +53,7 @@ class DescribedStack:
 
 
 @dataclass(frozen=True, slots=True)
-class _SearchResult:
+class SearchResult:
     """The main stacks that were found, and the requests that failed, by region."""
 
     stacks: dict[str, DescribedStack]
@@ -64,8 +64,8 @@ class _SearchResult:
         """The regions whose stack has finished its creation."""
         return sorted(region for region, stack in self.stacks.items() if stack.has_buckets)
 
-    def merge(self, other: _SearchResult) -> _SearchResult:
-        return _SearchResult(self.stacks | other.stacks, self.errors | other.errors)
+    def merge(self, other: SearchResult) -> SearchResult:
+        return SearchResult(self.stacks | other.stacks, self.errors | other.errors)
 
     def find_inconclusive_region(self, own_region: str) -> str | None:
         """Return a region whose error leaves open whether there is a deployment.
@@ -93,7 +93,7 @@ def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tup
     likely_regions = {clients.region}
     if cached in clients.list_known_regions("cloudformation"):
         likely_regions.add(cached)
-    found = _search(name, likely_regions, clients.retrying_client)
+    found = search_regions(name, likely_regions, clients.retrying_client)
     if error := found.errors.get(cached):
         raise DeploymentUnavailable(
             f"The deployment {name} in {cached} could not be described ({format_aws_error(error)}). "
@@ -103,7 +103,7 @@ def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tup
     is_absent = trusts_absence and cached == _NO_REGION and not found.stacks
     if not is_absent and cached not in found.complete_regions:
         other_regions = set(list_enabled_regions(clients, fails_fast=True)) - likely_regions
-        found = found.merge(_search(name, other_regions, clients.probe_client))
+        found = found.merge(search_regions(name, other_regions, clients.probe_client))
         if not found.stacks and not found.find_inconclusive_region(clients.region):
             cache.store(_NO_REGION)
     if not found.stacks:
@@ -115,8 +115,9 @@ def find_main_stack(clients: Clients, name: str, *, trusts_absence: bool) -> tup
     return region, found.stacks[region]
 
 
-def _search(name: str, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> _SearchResult:
-    found = _SearchResult(stacks={}, errors={})
+def search_regions(name: str, regions: Iterable[str], get_client: Callable[[str, str], Any]) -> SearchResult:
+    """Describe the main stack `name` in all of these regions at once. A request that fails does not raise."""
+    found = SearchResult(stacks={}, errors={})
 
     def describe(region: str) -> None:
         try:
@@ -131,7 +132,7 @@ def _search(name: str, regions: Iterable[str], get_client: Callable[[str, str], 
     return found
 
 
-def _select_only_region(name: str, found: _SearchResult, cache: RegionCache) -> str:
+def _select_only_region(name: str, found: SearchResult, cache: RegionCache) -> str:
     """Return the region of the deployment. If there are several, clear the cache and raise an error."""
     # A failed creation in one region must not hide the deployment in another.
     regions = found.complete_regions or sorted(found.stacks)
@@ -145,7 +146,7 @@ def _select_only_region(name: str, found: _SearchResult, cache: RegionCache) -> 
     return regions[0]
 
 
-def _build_not_found_error(clients: Clients, name: str, found: _SearchResult) -> ConfigurationError:
+def _build_not_found_error(clients: Clients, name: str, found: SearchResult) -> ConfigurationError:
     errors = found.errors
     if region := found.find_inconclusive_region(clients.region):
         error = ConfigurationError(

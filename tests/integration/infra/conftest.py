@@ -9,7 +9,10 @@ from pathlib import Path
 import pytest
 
 from scripts.synthesis import EXAMPLE, SynthesizedApp, synthesize
+from tests.support.infra.deploy_command import deploy
 from tests.support.workers import build_once
+
+__all__ = ["deploy"]
 
 
 @pytest.fixture(scope="session")

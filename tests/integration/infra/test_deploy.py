@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Sequence
 from pathlib import Path
-from typing import IO, Any
 
 import boto3
 import pytest
-from botocore.client import BaseClient
+from botocore.exceptions import EndpointConnectionError
 from click.testing import CliRunner, Result
-from moto import mock_aws
 from moto.cloudformation.models import cloudformation_backends
 
 from driftwarden.aws.clients import Clients
@@ -22,70 +19,16 @@ from infra.manage.bootstrap import NewBootstrapStack
 from infra.manage.cdk_cli import CdkCli, CdkFailed
 from infra.manage.commands import program
 from tests.support.cli.deployment_lookup import Requests, deny
-from tests.support.cli.runner import use_fake_credentials
+from tests.support.infra.deploy_command import ACCOUNT, REGION, SHOP, Deploy, create_stack, put_version
 
-ACCOUNT = "210987654321"
-REGION = "eu-west-1"
 QUALIFIER = "@aws-cdk/core:bootstrapQualifier"
-SHOP = f'[[stacks]]\nname = "Shop"\nregion = "{REGION}"\nsource = "cloudformation"\n'
 FLEET = '[[fleets]]\nname = "previews"\n'
 TARGET = {"arn": "arn", "manual_arn": "arn", "interval_minutes": 60}
-
-
-@dataclass
-class Deploy:
-    """Runs the command, and records the CDK commands instead of running them."""
-
-    folder: Path
-    commands: dict[str, Sequence[str]] = field(default_factory=dict)
-    lambda_concurrency: int = 1_000
-
-    def run(self, *arguments: str, answers: str = "", config: str = SHOP) -> Result:
-        path = self.folder / "watched-stacks.toml"
-        path.write_text(config)
-        options = ["deploy", "-c", f"config={path}", f"--output={self.folder}", *arguments]
-        return CliRunner().invoke(program, options, answers, catch_exceptions=False)
-
-    def record(self, arguments: Sequence[str], stdout: IO[str] | None = None, **_: Any) -> None:
-        self.commands[arguments[0]] = arguments
-        if stdout:
-            stdout.write("Number of stacks with differences: 0\n")
-
-
-@pytest.fixture
-def deploy(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Deploy]:
-    use_fake_credentials(monkeypatch, REGION)
-    monkeypatch.setenv("MOTO_ACCOUNT_ID", ACCOUNT)
-    monkeypatch.setenv("HOME", str(tmp_path))
-    deploy = Deploy(tmp_path)
-    monkeypatch.setattr(CdkCli, "run", deploy.record)
-    send = BaseClient._make_api_call
-
-    def call(client: BaseClient, operation: str, parameters: Any) -> Any:
-        if operation == "GetAccountSettings":  # moto lacks it.
-            return {"AccountLimit": {"ConcurrentExecutions": deploy.lambda_concurrency}}
-        return send(client, operation, parameters)
-
-    monkeypatch.setattr(BaseClient, "_make_api_call", call)
-    with mock_aws():
-        create_stack("Driftwarden", Description="Driftwarden: main")
-        yield deploy
-
-
-def create_stack(name: str, **sections: Any) -> None:
-    body = json.dumps({"Resources": {}, **sections})
-    boto3.client("cloudformation").create_stack(StackName=name, TemplateBody=body)
 
 
 def create_toolkit(**parameters: str) -> None:
     declared = {name: {"Type": "String", "Default": value} for name, value in parameters.items()}
     create_stack("CDKToolkit", Parameters=declared)
-
-
-def put_version(version: str, qualifier: str = "hnb659fds") -> None:
-    boto3.client("ssm").put_parameter(
-        Name=f"/cdk-bootstrap/{qualifier}/version", Value=version, Type="String"
-    )
 
 
 class TestBootstrap:
@@ -98,7 +41,7 @@ class TestBootstrap:
     @pytest.mark.parametrize(("arguments", "answers"), [([], "y\n"), (["--yes"], "")])
     def test_runs_after_the_review(self, deploy: Deploy, arguments: list[str], answers: str) -> None:
         assert deploy.run(*arguments, answers=answers).exit_code == 0
-        assert list(deploy.commands) == ["diff", "bootstrap", "deploy"]
+        assert list(deploy.commands) == ["synth", "bootstrap", "deploy"]
 
     def test_all_roles_get_the_boundary(self, deploy: Deploy) -> None:
         boundary = f"arn:aws:iam::{ACCOUNT}:policy/company/limit"
@@ -128,24 +71,24 @@ class TestBootstrap:
         create_toolkit(Qualifier="acme")
         put_version("6", "acme")
         deploy.run()
-        assert list(deploy.commands) == ["diff", "deploy"]
-        assert f"--context={QUALIFIER}=acme" in deploy.commands["diff"]
+        assert list(deploy.commands) == ["synth", "deploy"]
+        assert f"--context={QUALIFIER}=acme" in deploy.commands["synth"]
 
     def test_stack_with_another_name_is_found_by_its_parameter(self, deploy: Deploy) -> None:
         put_version("21")
         deploy.run()
-        assert list(deploy.commands) == ["diff", "deploy"]
+        assert list(deploy.commands) == ["synth", "deploy"]
 
     def test_passed_qualifier_is_used_without_a_lookup(self, deploy: Deploy) -> None:
         create_toolkit(Qualifier="broken")
         deploy.run("-c", f"{QUALIFIER}=mine")
-        assert list(deploy.commands) == ["diff", "deploy"]
-        assert f"--context={QUALIFIER}=mine" in deploy.commands["diff"]
+        assert list(deploy.commands) == ["synth", "deploy"]
+        assert f"--context={QUALIFIER}=mine" in deploy.commands["synth"]
 
     def test_qualifier_in_the_users_settings_skips_it(self, deploy: Deploy) -> None:
         (Path.home() / ".cdk.json").write_text(json.dumps({"context": {QUALIFIER: "mine"}}))
         deploy.run("--yes")
-        assert list(deploy.commands) == ["diff", "deploy"]
+        assert list(deploy.commands) == ["synth", "deploy"]
 
     @pytest.mark.parametrize("version", ["", "5", "new"])
     def test_old_stack_is_not_upgraded(self, deploy: Deploy, version: str) -> None:
@@ -195,13 +138,13 @@ class TestLambdaQuotas:
     def test_follow_the_concurrency(self, deploy: Deploy, concurrency: int, quotas: str) -> None:
         deploy.lambda_concurrency = concurrency
         result = deploy.run("--yes")
-        assert f"--context=lambda-quotas={quotas}" in deploy.commands["diff"]
+        assert f"--context=lambda-quotas={quotas}" in deploy.commands["synth"]
         assert ('ARGS="-c lambda-quotas=standard"' in result.output) == (quotas == "reduced")
 
     def test_count_as_reduced_if_unreadable(self, deploy: Deploy, monkeypatch: pytest.MonkeyPatch) -> None:
         Requests(monkeypatch).fail = lambda name, *_: name == "GetAccountSettings" and deny(name)
         result = deploy.run("--yes")
-        assert "--context=lambda-quotas=reduced" in deploy.commands["diff"]
+        assert "--context=lambda-quotas=reduced" in deploy.commands["synth"]
         assert "Check that your credentials can call GetAccountSettings." in result.output
 
     def test_are_not_checked_on_the_emulator(self, deploy: Deploy, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -214,7 +157,7 @@ class TestLambdaQuotas:
     def test_can_be_overridden(self, deploy: Deploy) -> None:
         deploy.lambda_concurrency = 10
         deploy.run("--yes", "-c", "lambda-quotas=standard")
-        assert "--context=lambda-quotas=standard" in deploy.commands["diff"]
+        assert "--context=lambda-quotas=standard" in deploy.commands["synth"]
 
 
 class TestFailedStacks:
@@ -227,7 +170,7 @@ class TestFailedStacks:
         deleted: list[str] = []
 
         def delete(_: Clients, names: Sequence[str]) -> None:
-            assert not (names and deploy.commands), "the CDK must not compare with a failed stack"
+            assert not (names and deploy.commands), "a failed stack must not count as deployed"
             deleted.extend(names)
 
         monkeypatch.setattr("infra.manage.commands.delete_stacks", delete)
@@ -244,7 +187,7 @@ class TestFailedStacks:
 
     def run(self, deploy: Deploy, command: str, answers: str) -> Result:
         if command == "deploy":
-            return deploy.run(answers=answers, config=FLEET)
+            return deploy.run(answers=f"{answers}yes\n", config=FLEET)
         arguments = ["destroy", "--deployment=Driftwarden"]
         return CliRunner().invoke(program, arguments, answers, catch_exceptions=False)
 
@@ -293,6 +236,7 @@ class TestRemovedTables:
     @pytest.fixture(autouse=True)
     def deployed(self, deploy: Deploy) -> None:
         put_version("30")
+        self.templates = deploy.templates  # The templates stay, so that only the tables need an answer.
         location = {"account": ACCOUNT, "region": REGION, "state_bucket": "", "state_prefix": ""}
         self.publish("scanners-1", "StackScanTarget", name="Shop", source="cloudformation", **location)
         self.publish("fleets", "FleetScanTarget", name="previews", scanner_arn="arn")
@@ -304,7 +248,8 @@ class TestRemovedTables:
 
     def publish(self, suffix: str, key: str, **fields: str) -> None:
         outputs = {key: {"Value": json.dumps(TARGET | fields)}}
-        create_stack(f"Driftwarden-{suffix}", Description="Driftwarden: scanners", Outputs=outputs)
+        name = f"Driftwarden-{suffix}"
+        self.templates[name] = create_stack(name, Description="Driftwarden: scanners", Outputs=outputs)
 
     @pytest.mark.parametrize(
         ("config", "removed"),
@@ -363,3 +308,67 @@ def test_cdk_gets_the_profile_unless_that_needs_another_mfa_code(
     with pytest.raises(CdkFailed):
         CdkCli(Clients(profile="ann"), "ann", lines.append).run(["diff"])
     assert lines == [f"{expected}\n"]
+
+
+class TestOtherRegions:
+    @pytest.fixture(autouse=True)
+    def bootstrapped(self, deploy: Deploy) -> None:
+        put_version("30")
+
+    def create_main_stack(self, region: str, status: str = "CREATE_COMPLETE") -> None:
+        create_stack("Driftwarden", region=region, Description="Driftwarden: main")
+        cloudformation_backends[ACCOUNT][region].get_stack("Driftwarden").status = status
+
+    def remove_from_own_region(self) -> None:
+        boto3.client("cloudformation").delete_stack(StackName="Driftwarden")
+
+    def accept_deploy(self, deploy: Deploy) -> Result:
+        deploy.after_deploy = lambda: self.create_main_stack(REGION)
+        result = deploy.run("--yes")
+        assert (result.exit_code, "deploy" in deploy.commands) == (0, True)
+        return result
+
+    @pytest.mark.parametrize("status", ["CREATE_COMPLETE", "CREATE_IN_PROGRESS", "UPDATE_ROLLBACK_COMPLETE"])
+    def test_second_deployment_is_refused_even_with_yes(self, deploy: Deploy, status: str) -> None:
+        self.remove_from_own_region()
+        self.create_main_stack("us-west-2", status)
+        with pytest.raises(ConfigurationError, match=f"is in us-west-2 .* your region is {REGION}") as raised:
+            deploy.run("--yes")
+        assert 'ARGS="--region us-west-2"' in raised.value.lines[-1]
+        assert deploy.commands == {}
+
+    @pytest.mark.parametrize("status", ["ROLLBACK_COMPLETE", "REVIEW_IN_PROGRESS"])
+    def test_failed_attempt_or_preview_does_not_allow_a_second_deployment(
+        self, deploy: Deploy, status: str
+    ) -> None:
+        cloudformation_backends[ACCOUNT][REGION].get_stack("Driftwarden").status = status
+        self.create_main_stack("us-west-2")
+        with pytest.raises(ConfigurationError, match="is in us-west-2"):
+            deploy.run("--yes")
+
+    @pytest.mark.parametrize("status", ["ROLLBACK_COMPLETE", "ROLLBACK_FAILED", "REVIEW_IN_PROGRESS"])
+    def test_failed_attempt_elsewhere_is_no_obstacle(self, deploy: Deploy, status: str) -> None:
+        self.remove_from_own_region()
+        self.create_main_stack("us-west-2", status)
+        self.accept_deploy(deploy)
+
+    def test_foreign_stack_elsewhere_is_no_obstacle(self, deploy: Deploy) -> None:
+        self.remove_from_own_region()
+        create_stack("Driftwarden", region="us-west-2")
+        self.accept_deploy(deploy)
+
+    @pytest.mark.parametrize("error", [deny("DescribeStacks"), EndpointConnectionError(endpoint_url="url")])
+    def test_region_that_is_denied_or_down_is_named_and_blocks_nothing(
+        self, deploy: Deploy, monkeypatch: pytest.MonkeyPatch, error: Exception
+    ) -> None:
+        self.remove_from_own_region()
+        Requests(monkeypatch).fail = lambda _, region, __: region == "us-west-2" and error
+        assert "was denied or failed: us-west-2.\n" in self.accept_deploy(deploy).output
+
+    def test_each_of_two_deployments_can_be_updated(
+        self, deploy: Deploy, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        self.create_main_stack("us-west-2")
+        requests = Requests(monkeypatch)
+        assert deploy.run("--yes").exit_code == 0
+        assert set(requests.pop_searched_regions()) == {REGION}

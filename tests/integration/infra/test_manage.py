@@ -9,7 +9,7 @@ from typing import Any
 import click
 import pytest
 from botocore.client import BaseClient
-from click.testing import CliRunner, Result
+from click.testing import CliRunner
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError
@@ -23,33 +23,29 @@ from infra.manage.commands import (
     needs_revert_role,
     prepare_update,
     program,
-    review_permissions,
 )
+from infra.manage.review import review_changes
+from infra.manage.template_changes import StackChange
+from infra.manage.url_tokens import TokenMask
 from tests.support.cli.runner import use_fake_credentials
 
 CLIENTS: Any = SimpleNamespace(region="eu-central-1", account_id="111122223333")
-CHANGES = """Please confirm
-
-Stack Driftwarden (aws://111122223333/eu-central-1)
-IAM Statement Changes
-│ + │ ${Key.Arn} │ Allow │ kms:Decrypt │
-│   │            │       │ kms:Encrypt │
-│ - │ *          │ Deny  │ s3:*        │
-
-Number of stacks with differences: 10
-"""
 
 
-def review(changes: str, path: Path, answers: str, *tables: dict[str, Any]) -> Result:
+def review(path: Path, tables: list[dict[str, Any]]) -> str:
+    """Return what is printed before the question."""
     stacks = [
         {"name": f"Shop{number}", "source": "cloudformation", "region": "us-east-1", **table}
-        for number, table in enumerate(tables or [{}])
+        for number, table in enumerate(tables)
     ]
     config = DeploymentConfig.model_validate({"stacks": stacks})
+    changes = [StackChange(name="Driftwarden", new={"Resources": {}})]
     command = click.Command(
-        "deploy", callback=lambda: review_permissions(changes, path, CLIENTS, config, ask=True)
+        "deploy", callback=lambda: review_changes(changes, TokenMask([]), path, CLIENTS, config, ask=True)
     )
-    return CliRunner().invoke(command, input=answers)
+    question, prompt, _ = CliRunner().invoke(command, input="no\n").output.partition("Deploy, or show")
+    assert prompt
+    return " ".join(question.split())
 
 
 QUEUES = {"revert": True, "resource_types": ["AWS::SQS::Queue"]}
@@ -74,28 +70,9 @@ ADMINISTRATOR = "can escalate to administrator access"
     ],
 )
 def test_question_says_what_the_roles_may_do(tmp_path: Path, tables: Any, said: str, not_said: str) -> None:
-    output = review(CHANGES, tmp_path / "changes.txt", "no\n", *tables).output
-    question = " ".join(output.partition("Deploy them")[0].split())
+    question = review(tmp_path / "changes.diff", tables)
     assert said in question
     assert not_said not in question
-
-
-@pytest.mark.parametrize(("answers", "status"), [("yes\n", 0), ("no\n", 1), ("\n", 1), ("show\nno\n", 1)])
-def test_new_permissions_need_an_explicit_yes(tmp_path: Path, answers: str, status: int) -> None:
-    result = review(CHANGES, tmp_path / "changes.txt", answers)
-    assert result.exit_code == status
-    assert "  Driftwarden: 1 IAM statements added, 1 removed\n" in result.output
-    assert ("kms:Encrypt" in result.output) == ("show" in answers)
-    assert (tmp_path / "changes.txt").read_text(encoding="utf-8") == CHANGES
-
-
-@pytest.mark.parametrize(
-    ("changes", "status"), [("Number of stacks with differences: 0\n", 0), ("an unknown format", 1)]
-)
-def test_question_is_skipped_only_if_the_cdk_found_no_difference(
-    tmp_path: Path, changes: str, status: int
-) -> None:
-    assert review(changes, tmp_path / "changes.txt", "").exit_code == status
 
 
 @pytest.fixture

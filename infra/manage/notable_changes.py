@@ -1,0 +1,182 @@
+"""Finds the changes that a person must not overlook in a long diff, such as a removed permissions boundary.
+
+The deployed configuration file is not stored anywhere, so its settings are read from the templates.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from driftwarden.core.formatting.names import format_count, join_names
+from driftwarden.core.property_paths import get_value
+from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR
+
+from ..config.defaults import DeploymentDefaults
+from ..config.layout import HUB_REVERTS_PARAMETER
+from .template_changes import StackChange, Template, list_resources, list_variables
+
+_MAX_NAMES: Final = 5
+_TOPICS: Final = {
+    "AlertsTopic": "alerts",
+    "AlarmsTopic": "alarms",
+    "UrgentTopic": "urgent alerts",
+    "GateApprovalsTopic": "approval requests",
+}
+"""What an SNS topic carries, by the start of its logical id. The topics of owners have names instead."""
+
+
+def list_notable_changes(changes: Sequence[StackChange]) -> list[str]:
+    """Return a sentence for each such change. The tokens of URLs are not masked yet.
+
+    A stack whose deployed template could not be read is left out, because all of it would seem new.
+    """
+    before = [change.deployed for change in changes if not change.error]
+    after = [change.new for change in changes if not change.error]
+    checks = (_compare_boundaries, _compare_reverts, _compare_approval, _compare_receivers)
+    return [sentence for check in checks for sentence in check(before, after)]
+
+
+def _compare_boundaries(before: list[Template], after: list[Template]) -> Iterator[str]:
+    deployed = _count_boundaries(before).keys() - {""}
+    if not deployed:
+        return
+    subject = f"The permissions boundary {join_names(sorted(deployed))}"
+    for boundary, count in _count_boundaries(after).items():
+        roles = format_count(count, "role")
+        if not boundary:
+            yield f"{subject} is removed, so {roles} will have no boundary."
+        elif boundary not in deployed:
+            yield f"{subject} is replaced by {boundary} on {roles}."
+
+
+def _count_boundaries(templates: list[Template]) -> Counter[str]:
+    """Count the roles by the ARN of their boundary, which is "" if they have none."""
+    roles = list_resources(templates, "AWS::IAM::Role")
+    return Counter(_render(role.get("PermissionsBoundary", "")) for _, role in roles)
+
+
+def _compare_reverts(before: list[Template], after: list[Template]) -> Iterator[str]:
+    if _has_settings_layer(before) or _has_settings_layer(after):
+        if _list_gate_settings(after) not in ([], _list_gate_settings(before)):
+            yield (
+                "Reverts may be turned on for more stacks. Their settings change, and are too large for the "
+                "template to show them. Check where the configuration file has `revert = true`."
+            )
+    else:
+        revertible = _list_revertible(before)
+        if added := sorted(name for key, name in _list_revertible(after).items() if key not in revertible):
+            yield f"Reverts are turned on for {join_names(added, _MAX_NAMES)}."
+    if _has_hub_reverts(after) and not _has_hub_reverts(before):
+        yield "Reverts are turned on for this account, because it is below `revert_units`."
+
+
+def _list_revertible(templates: list[Template]) -> dict[str, str]:
+    """Return the names of the stacks and fleets that allow reverts, by a key that tells accounts apart."""
+    names = {}
+    for logical_id, value in list_variables(templates, SETTINGS_ENV_VAR):
+        for fleet, settings in json.loads(_render(value)).items():
+            if not settings.get("hasGate"):
+                continue
+            if fleet == LISTED_STACK_KEY:
+                names[logical_id] = f"stack {settings.get('scanTarget')} ({settings.get('targetRegion')})"
+            else:
+                names[fleet] = f"fleet {fleet}"
+    return names
+
+
+def _has_settings_layer(templates: list[Template]) -> bool:
+    """Return whether a scanner's settings are in a layer, of which a template has only the hash."""
+    layers = list_resources(templates, "AWS::Lambda::LayerVersion")
+    return any(logical_id.startswith("Scan") and "Settings" in logical_id for logical_id, _ in layers)
+
+
+def _list_gate_settings(templates: list[Template]) -> list[object]:
+    layers = list_resources(templates, "AWS::Lambda::LayerVersion")
+    in_layers = [layer for layer in layers if layer[0].startswith("Gate")]
+    return sorted([*list_variables(templates, "REVERTIBLE_STACKS"), *in_layers], key=lambda item: item[0])
+
+
+def _has_hub_reverts(templates: list[Template]) -> bool:
+    path = ("Parameters", HUB_REVERTS_PARAMETER, "Value")
+    return any(get_value(template, path) == "yes" for template in templates)
+
+
+def _compare_approval(before: list[Template], after: list[Template]) -> Iterator[str]:
+    if not any(list_variables(after, "FOUR_EYES")):
+        return  # Reverts are off.
+    old, new = _read_approval(before), _read_approval(after)
+    if old["FOUR_EYES"] and not new["FOUR_EYES"]:
+        yield "The two-person check (`four_eyes`) is turned off, so a person can approve their own revert."
+    if new["APPROVALS"] < old["APPROVALS"]:
+        yield f"A revert needs {format_count(new['APPROVALS'], 'approval')} instead of {old['APPROVALS']}."
+    if old["APPROVERS"] and not new["APPROVERS"]:
+        yield "The list of `approvers` is removed, so anyone whom IAM allows can approve."
+    elif old["APPROVERS"] and (added := _join_added(old["APPROVERS"], new["APPROVERS"])):
+        yield f"New `approvers`: {added}."
+    if added := _join_added(old["PERSONAL_IDENTITIES"], new["PERSONAL_IDENTITIES"]):
+        yield f"New `personal_identities`, each of which counts as a person who can approve: {added}."
+    if new["APPROVAL_SECONDS"] > old["APPROVAL_SECONDS"]:
+        new_hours, old_hours = new["APPROVAL_SECONDS"] / 3600, old["APPROVAL_SECONDS"] / 3600
+        yield f"The `approval_timeout` grows from {old_hours:g} to {new_hours:g} hours."
+
+
+def _read_approval(templates: list[Template]) -> dict[str, Any]:
+    """Return the gate's settings by variable. Without a gate, they are the defaults."""
+    defaults = DeploymentDefaults()
+    settings: dict[str, Any] = {
+        "FOUR_EYES": defaults.four_eyes,
+        "APPROVALS": defaults.approvals,
+        "APPROVERS": defaults.approvers,
+        "PERSONAL_IDENTITIES": defaults.personal_identities,
+        "APPROVAL_SECONDS": defaults.approval_seconds,
+    }
+    for name in settings:
+        for _, value in list_variables(templates, name):
+            settings[name] = json.loads(value)
+    return settings
+
+
+def _join_added(old: list[str], new: list[str]) -> str:
+    return join_names([pattern for pattern in new if pattern not in old])
+
+
+def _compare_receivers(before: list[Template], after: list[Template]) -> Iterator[str]:
+    old, new = _list_receivers(before), _list_receivers(after)
+    for receiver in old:
+        if lost := old[receiver] - new.get(receiver, set()):
+            yield f"{receiver} will no longer get {join_names(sorted(lost))}."
+    for receiver in new:
+        if gained := new[receiver] - old.get(receiver, set()):
+            yield f"{receiver} will get {join_names(sorted(gained))}."
+
+
+def _list_receivers(templates: list[Template]) -> dict[str, set[str]]:
+    """Return the kinds of messages that each email address, URL or queue gets."""
+    topics = dict(list_resources(templates, "AWS::SNS::Topic"))
+    receivers = defaultdict(set)
+    for _, subscription in list_resources(templates, "AWS::SNS::Subscription"):
+        topic = str(get_value(subscription, ("TopicArn", "Ref")))
+        receivers[_render(subscription.get("Endpoint"))].add(_describe_topic(topic, topics.get(topic, {})))
+    for _, url in list_variables(templates, "HEARTBEAT_URL"):
+        receivers[_render(url)].add("heartbeats")
+    return receivers
+
+
+def _describe_topic(logical_id: str, properties: dict[str, Any]) -> str:
+    for start, messages in _TOPICS.items():
+        if logical_id.startswith(start):
+            return messages
+    return f"the messages of {properties.get('TopicName', logical_id)}"
+
+
+def _render(value: Any) -> str:
+    """Return a string, or the text of an `Fn::Join`, with `?` for each value that only AWS knows."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, dict) and "Fn::Join" in value:
+        separator, parts = value["Fn::Join"]
+        return str(separator).join(map(_render, parts))
+    return "?"
