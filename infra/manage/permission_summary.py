@@ -24,17 +24,27 @@ def summarize_permissions(config: DeploymentConfig) -> list[str]:
 def _describe_reads(tables: Sequence[StackTable]) -> str:
     sentences = [
         "In each watched account, the scanners can read stack templates and the configuration of "
-        f"{_describe_resources(tables)}. Configuration can contain secrets, such as Lambda environment "
-        "variables and API keys."
+        f"{_describe_resources(tables)}."
     ]
+    if _list_types(tables):
+        sentences.append("Configuration can contain credentials.")
+    else:
+        sentences.append(
+            "That includes credentials, such as Glue connection passwords, VPN keys, Cognito client secrets, "
+            "EC2 user data and Lambda environment variables. They can also read function code, and list the "
+            "names of S3 objects."
+        )
     if secrets := _join(arn for table in tables for arn in table.secrets):
         sentences.append(f"The scanners can read the values of these secrets: {secrets}.")
     else:
-        sentences.append("The scanners cannot read values in Secrets Manager, or SecureString parameters.")
+        sentences.append(
+            "The scanners cannot read values in Secrets Manager, or SecureString parameters, but they can "
+            "read a copy in a resource's configuration."
+        )
     if actions := _join(action for table in tables for action in table.extra_read_actions):
         sentences.append(f"You have also allowed {actions}.")
     else:
-        sentences.append("They can read function code, but no table items, queue messages or log events.")
+        sentences.append("They can read no table items, queue messages or log events.")
     return " ".join(sentences)
 
 

@@ -87,7 +87,7 @@ def _get_level(prefix: str, name: str, published: str, returns_secret: Mapping[s
 def _inspect_responses() -> dict[str, bool]:
     """Return whether a response has a secret field, by action. Several APIs can share an IAM prefix."""
     found: dict[str, bool] = {}
-    for service, model in _iter_models():
+    for service, model in iter_models():
         prefixes = {service, model["metadata"].get("signingName") or model["metadata"]["endpointPrefix"]}
         for name, operation in model["operations"].items():
             if _METADATA_ACTION.fullmatch(name):
@@ -97,7 +97,7 @@ def _inspect_responses() -> dict[str, bool]:
     return found
 
 
-def _iter_models() -> Iterator[tuple[str, Any]]:
+def iter_models() -> Iterator[tuple[str, Any]]:
     """Yield the name and newest model of each API. botocore's loader is slower and keeps them all."""
     newest = {path.parts[-3]: path for path in sorted(_MODELS.glob("*/*/service-2.json.gz"))}
     for name, path in newest.items():

@@ -53,7 +53,8 @@ HANDLER_ACTIONS: Final[dict[str, tuple[str, ...]]] = {
     ),
     "AWS::Events::ApiDestination": ("events:UpdateApiDestination",),
     "AWS::Events::Archive": ("events:UpdateArchive",),
-    "AWS::Glue::Table": ("glue:UpdateTable",),
+    # GetDataAccess issues credentials for a table's files, which the handler may read and write.
+    "AWS::Glue::Table": ("glue:UpdateTable", "lakeformation:GetDataAccess"),
     "AWS::Lambda::Alias": ("lambda:UpdateAlias",),
     "AWS::Logs::MetricFilter": ("logs:PutMetricFilter",),
     "AWS::Logs::SubscriptionFilter": ("logs:PutSubscriptionFilter",),

@@ -47,6 +47,7 @@ from tests.support.workers import build_once
 SCOPE = ArnScope(partition="aws", region=REGION, account=ACCOUNT)
 READERS = ("ScanDefault", "Reader", "GatePlanner", "GateExecutor", "driftwardenreader", "GateFleetsReader")
 WRITERS = ("GateWriter", "GateFleetsWriter", "driftwardenreverter")
+DATA_ACCESS = "lakeformation:GetDataAccess"
 
 
 @pytest.fixture(scope="module")
@@ -123,6 +124,44 @@ def test_default_roles_cannot_read_secrets_or_data(assembly: Path, role: str) ->
     secure_string, *decisions = SimulatedRole(assembly, role).decide(decrypt_parameter("db"), *requests)
     assert secure_string == EXPLICITLY_DENIED, "the aws/ssm key admits every principal that is not denied"
     assert [r.action for r, decision in zip(requests, decisions, strict=True) if decision == ALLOWED] == []
+
+
+@pytest.mark.parametrize("role", READERS)
+def test_scanning_roles_read_glue_tables_but_get_no_credentials_for_data(assembly: Path, role: str) -> None:
+    denied = [
+        DATA_ACCESS,
+        "kms:GetParametersForImport",
+        "datazone:ListConnections",
+        "gamelift:DescribeFleetEvents",
+        "lex:DescribeBotRecommendation",
+    ]
+    requests = map(Request, ["glue:GetTable", "lakeformation:DescribeResource", *denied])
+    assert SimulatedRole(assembly, role).list_denied(requests) == denied
+
+
+@pytest.mark.parametrize("role", WRITERS)
+def test_only_the_revert_of_a_glue_table_gets_credentials_for_data(assembly: Path, role: str) -> None:
+    table = get_session(make_record("Glue::Table", physical_id="shop|orders"))
+    database = get_session(target("Glue::Database", "shop").record)
+    assert SimulatedRole(assembly, role).decide(
+        Request("cloudformation:UpdateResource", session=table),
+        Request("glue:UpdateTable", arn("glue:table/shop/orders"), session=table),
+        Request(DATA_ACCESS, session=table),
+        Request(DATA_ACCESS, session=database),
+    ) == [ALLOWED, ALLOWED, ALLOWED, "ImplicitlyDenied"]
+
+
+def test_roles_narrowed_to_glue_tables_get_credentials_for_data_only_to_revert(tmp_path: Path) -> None:
+    config = tmp_path / "lake.toml"
+    config.write_text(
+        f'[[stacks]]\nname = "Lake"\nregion = "{REGION}"\nsource = "cdkd"\nrevert = true\n'
+        'resource_types = ["AWS::Glue::Table"]\n'
+    )
+    synthesize(config, tmp_path / "out")
+    requests = [Request("glue:GetTable"), Request(DATA_ACCESS)]
+    for role in ("ScanLake", "GatePlanner", "GateExecutor"):
+        assert SimulatedRole(tmp_path / "out", role).list_denied(requests) == [DATA_ACCESS]
+    assert SimulatedRole(tmp_path / "out", "GateWriter").list_denied(requests) == []
 
 
 @pytest.mark.parametrize("role", WRITERS)

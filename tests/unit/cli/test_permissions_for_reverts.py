@@ -57,3 +57,12 @@ def test_warns_about_cloud_control_update_handler(run: CliRunner) -> None:
     assert "cloudformation:UpdateResource" in _parse_statements(result)["RevertWatchedResources"]
     assert "wafv2:UpdateWebACL" in result.err
     assert "wafv2:UpdateWebACL" not in run("permissions", "Shop").err
+
+
+def test_only_the_revert_of_a_glue_table_needs_credentials_for_its_data(run: CliRunner) -> None:
+    table = {**UNKNOWN_RESOURCE, "resourceType": "AWS::Glue::Table", "provisionedBy": "cc-api"}
+    put_state("Shop", {"Orders": table})
+    scan = run("permissions", "Shop")
+    assert "glue:GetTable" in _parse_statements(scan)["ReadWatchedResources"]
+    assert "lakeformation:GetDataAccess" not in scan.out + scan.err
+    assert "lakeformation:GetDataAccess" in run("permissions", "Shop", "--revert").err

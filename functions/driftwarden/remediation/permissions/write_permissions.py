@@ -31,7 +31,7 @@ PASS_ROLE: Final = "iam:PassRole"  # noqa: S105 - an IAM action
 _ROLE_ARN: Final = re.compile(r"arn:[^:]+:iam::\d{12}:role/[^*?$]+")
 _ROLE_FIELD: Final = re.compile(r"(role|credentials|caller)(arn)?s?$", re.IGNORECASE)
 _DATA_ACTION: Final = re.compile(
-    r"[\w-]+:Get(Object\w*|Item|SecretValue|\w*Token)"
+    r"[\w-]+:Get(Object\w*|Item|SecretValue|\w*Token|DataAccess)"
     r"|ecr:(BatchGetImage|GetDownloadUrlForLayer)|s3express:CreateSession",
     re.IGNORECASE,
 )
