@@ -136,7 +136,7 @@ def _explain_missing_input() -> Iterator[None]:
         click.echo()
         raise click.ClickException(
             "There is no input to answer this question, so nothing was deployed. To deploy without "
-            "questions, run: make deploy ARGS=--yes"
+            "questions, add ARGS=--yes to `make deploy`."
         ) from error
 
 

@@ -131,7 +131,7 @@ class TestQuestion:
         installed.templates = old_copy
         result = installed.run(config=OLD_COPY)
         assert (result.exit_code, list(installed.commands)) == (1, ["synth"])
-        assert result.output.endswith("run: make deploy ARGS=--yes\n")
+        assert result.output.endswith("add ARGS=--yes to `make deploy`.\n")
 
     def test_missing_input_to_an_earlier_question_names_yes_too(self, deploy: Deploy) -> None:
         result = deploy.run()
