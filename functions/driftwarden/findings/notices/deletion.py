@@ -61,6 +61,13 @@ def track_deletion(before: FindingHistory, after: FindingHistory, scan: IndexedS
     return after
 
 
+def forget_snapshot(before: FindingHistory, after: FindingHistory, document: ScanReport) -> FindingHistory:
+    """Return the history `after` a scan without its `snapshot_id`, if that snapshot's stack is gone."""
+    if document.destroyed or _has_new_id(before, document):
+        return after.model_copy(update={"snapshot_id": ""})
+    return after
+
+
 def get_last_deletion(history: FindingHistory) -> StackDeletion | None:
     """Return the stack's last deletion, if any. Releases up to 0.13.0 stored only its time."""
     if history.deletion is None and history.destroyed_at:

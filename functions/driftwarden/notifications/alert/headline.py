@@ -47,12 +47,17 @@ _CATEGORY_NAMES: Final = {
     "deleterFound": "Author of a deletion",
     "stackFailed": "Failed stack",
     "corruptObject": "Corrupt S3 object",
+    "snapshotDeleted": "Deleted snapshot",
     "outdatedObject": "Outdated S3 object",
     "coverageLost": "Reduced coverage",
     "rulesChanged": "Rule change",
     "findingHidden": "Suppressed finding",
     "historyNotSaved": "Unsaved finding history",
     "revertIneffective": "Ineffective revert",
+}
+_NOTICE_HEADLINES: Final = {
+    "stackFailed": "a stack operation failed",
+    "snapshotDeleted": "its snapshot was deleted",
 }
 _CHANGE_LABELS: Final = {
     "new": "drifted",
@@ -140,15 +145,15 @@ def _describe_stack(outline: Outline, entries: EntryBuilder) -> Headline:
 def _describe_without_leading(outline: Outline, entries: EntryBuilder, counts: Counter[str]) -> Headline:
     """Return the headline of a stack's alert that reports no drift and no acceptance.
 
-    It names the first closed finding, or a single failed stack operation, or a single resource that was not
-    compared. Otherwise it lists counts.
+    It names the first closed finding, or a single notice of `_NOTICE_HEADLINES`, or a single resource that
+    was not compared. Otherwise it lists counts.
     """
     scan = outline.single_stack_scan
     first = outline.updates[0]
     if scan is None:
         return Headline(_name_cause(first.cause))
-    if counts.total() == 1 and first.cause.category == "stackFailed":
-        return Headline("a stack operation failed")
+    if counts.total() == 1 and first.cause.category in _NOTICE_HEADLINES:
+        return Headline(_NOTICE_HEADLINES[first.cause.category])
     if counts.total() == 1 and scan.incomplete_resources:
         return Headline(f"{_format_name(scan.incomplete_resources[0])} not compared")
     if first.change == "ended":

@@ -89,7 +89,7 @@ def format_extent(stacks: int, accounts: int) -> str:
 
 def _select_warnings(outline: Outline, scan: StackScan) -> list[str]:
     """Return the scan's last two warnings, which name the S3 objects whose rules and acceptances applied."""
-    if all(update.cause.category == "stackFailed" for update in outline.updates):
+    if all(update.cause.category in ("stackFailed", "snapshotDeleted") for update in outline.updates):
         return []  # No rule is involved, and a warning would repeat the notice.
     return scan.report.warnings[-2:]
 

@@ -6,6 +6,9 @@ open. It warns that undeclared values were not compared, and leaves the stored s
 
 If the snapshot and its backup are both missing or corrupt, a new snapshot records the current values. It gets
 a new id, which tells later scans that the earlier values were lost.
+
+Scanners lack s3:ListBucket, so S3 answers AccessDenied for a deleted snapshot too. A deletion is therefore
+announced only after the new snapshot is saved: those conditional writes fail if either object still exists.
 """
 
 from __future__ import annotations
@@ -14,7 +17,7 @@ import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import NamedTuple
+from typing import Final, NamedTuple
 from uuid import uuid4
 
 from driftwarden.aws.clients import Clients
@@ -49,6 +52,11 @@ from driftwarden.storage.s3 import ReportBucket
 
 log = logging.getLogger(__name__)
 
+_DELETED_OR_DENIED: Final = (
+    "An earlier scan saved a snapshot, which has been deleted or may no longer be read. This scan cannot "
+    "tell which."
+)
+
 
 class _Comparison(NamedTuple):
     results: list[ResourceScanResult]
@@ -60,7 +68,7 @@ class SnapshotStore:
     """Loads, compares and saves the snapshot during one scan of a stack.
 
     Call `compare`, then `report_integrity`, which copies a corrupt snapshot, then `save`, and then
-    `check_hashes`.
+    `check_hashes` and `record_save`.
 
     Args:
         clients: Clients for KMS.
@@ -93,6 +101,8 @@ class SnapshotStore:
         self._to_save: StackSnapshot | None = None  # None if nothing may be written.
         self._has_read_history = False
         self._is_saved = False
+        self._missing_id = ""  # The snapshot that an earlier scan saved, if S3 returned neither copy.
+        self._saved: StackSnapshot | None = None
 
     @property
     def error(self) -> str:
@@ -131,6 +141,8 @@ class SnapshotStore:
             if self._objects.loaded is None:
                 # Its parent and nested stacks may have no stored hashes either, so read their secrets.
                 read_relatives(scanner)
+                if history and not self._objects.invalid:
+                    self._missing_id = history.snapshot_id
             comparison = self._compare_with_snapshot(scanner, results, hashes, history, events)
         except PublishError as error:
             self.problem = str(error)
@@ -184,6 +196,7 @@ class SnapshotStore:
 
         next_snapshot = StackSnapshot(
             id=snapshot_id,
+            deleted_id=loaded.deleted_id or self._missing_id,
             stack=state.ref.name,
             region=state.ref.region,
             encrypted_key=self._key.encrypted,
@@ -239,8 +252,9 @@ class SnapshotStore:
         Also copies each corrupt or outdated snapshot object for later inspection, and adds a notice to
         `notices`. If the copy fails, the report says so, and `save` will not overwrite the object.
         """
-        if self.problem:
-            warning = f"undeclared values were not compared with the snapshot: {self.problem}"
+        if self.problem or self._missing_id:
+            reason = self.problem or _DELETED_OR_DENIED
+            warning = f"undeclared values were not compared with the snapshot: {reason}"
             report = replace(report, snapshot_reset=True, warnings=(*report.warnings, warning))
         snapshot_id = ""
         if self._to_save:
@@ -274,9 +288,30 @@ class SnapshotStore:
         # A snapshot that was built without the history may expect the value of an open finding.
         if not (self._to_save and self._has_read_history):
             return False
-        self._objects.save(self._to_save)
+        try:
+            self._objects.save(self._to_save)
+        except PublishError as error:
+            # A conflict proves that the object exists. A request that failed (the cause) proves nothing.
+            if self._missing_id and error.__cause__:
+                raise PublishError(f"{_DELETED_OR_DENIED} {error}") from error
+            raise
         self._is_saved = True
+        self._saved = self._to_save
         return True
+
+    def record_save(self, history: FindingHistory) -> FindingHistory:
+        """Return the history with the id of the saved snapshot, and a notice if that replaced a deleted one.
+
+        One write of the history stores the id and the notice, so a deletion is announced once. If this scan
+        ends before that write, the next scan finds `deleted_id` in the snapshot, and announces the deletion.
+        """
+        saved = self._saved
+        if saved is None:
+            return history
+        if saved.deleted_id and saved.deleted_id == history.snapshot_id:
+            history = history.add_notices([self._objects.describe_deletion(saved.deleted_id)])
+        snapshot_id = saved.id if saved.resources else ""  # An empty snapshot has no values to lose.
+        return history.model_copy(update={"snapshot_id": snapshot_id})
 
     def save_new_key(self) -> None:
         """Store only a newly generated HMAC key, so that the next scan can verify this scan's hashes.

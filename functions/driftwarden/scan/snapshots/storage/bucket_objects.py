@@ -69,6 +69,16 @@ class SnapshotObjects:
             return notice.append("A new snapshot records the undeclared values as they are now.")
         return notice.append("Its backup is used.")
 
+    def describe_deletion(self, snapshot_id: str) -> Notice:
+        """Return the notice that both objects of the snapshot with this id were deleted."""
+        # An alert cuts a notice at 400 characters, so the guide has the steps and the object's key.
+        message = (
+            f"The snapshot of stack {self.stack.name} and its backup were deleted. Unreported edits of "
+            "undeclared values, such as a function's code, now count as correct. To find such edits, restore "
+            "the snapshot within 30 days: docs/guides/troubleshooting.md#a-snapshot-was-deleted"
+        )
+        return Notice(kind="snapshotDeleted", message=message, fingerprint=snapshot_id)
+
     def save(self, snapshot: StackSnapshot) -> None:
         """Write the snapshot and its backup to S3, unless they are up to date. Raises PublishError."""
         if snapshot == self._primary == self._backup:

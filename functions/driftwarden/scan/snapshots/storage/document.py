@@ -284,11 +284,12 @@ class StackSnapshot(VersionedModel):
     `encrypted_key` is the KMS-encrypted HMAC key in base64, or empty if no secret or finding has needed one.
     `id` stays the same across updates, so a different id shows that the earlier values were lost. `secrets`
     has keyed hashes of the stack's secrets, the most recent first, so that they stay masked wherever they
-    appear.
+    appear. `deleted_id` is the id of the deleted snapshot that this snapshot replaced, if any.
     """
 
     schema_version: Literal[2] = 2
     id: str = ""
+    deleted_id: str = ""
     stack: str
     region: str
     encrypted_key: EncryptedKey = ""
