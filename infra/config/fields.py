@@ -97,7 +97,7 @@ TimeSpan = Annotated[
 TypeName = Annotated[
     str,
     AfterValidator(validate_type_name),
-    StringFormat(r"\w+::\w+::\w+(::\w+)?", "a resource type such as `AWS::SQS::Queue`"),
+    StringFormat(r"\w+(::\w+){1,3}", "a resource type such as `AWS::SQS::Queue`"),
 ]
 TagKey = Annotated[
     str, StringFormat(r"[\w .:/=+@-]{1,128}", f"1 to 128 {_TAG_CHARACTERS}"), AfterValidator(validate_tag_key)

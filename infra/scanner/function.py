@@ -15,6 +15,7 @@ from aws_cdk import aws_sqs as sqs
 from constructs import Construct
 
 from driftwarden.aws.clients import EXTERNAL_ID_ENV_VAR
+from driftwarden.core.deployment_settings import NARROWED_ENV_VAR
 from driftwarden.core.stacks import SourceKind
 from driftwarden.deployment.lookup import has_own_name
 
@@ -128,6 +129,8 @@ class ScannerFunction(Construct):
         optional = {}
         if self.watched.role_arn:
             optional[EXTERNAL_ID_ENV_VAR] = defaults.external_id
+        if self.watched.resource_types:
+            optional[NARROWED_ENV_VAR] = "true"
         if defaults.heartbeat_url:
             optional["HEARTBEAT_URL"] = defaults.heartbeat_url
 

@@ -8,7 +8,13 @@ from collections.abc import Callable, Iterable
 from typing import Final, TypeAlias
 
 from driftwarden.aws.data_actions import is_data_action
-from driftwarden.core.deployment_settings import advise_additions, is_deployed, join_advice
+from driftwarden.core.deployment_settings import (
+    advise_adding_type,
+    advise_additions,
+    is_deployed,
+    is_role_narrowed,
+    join_advice,
+)
 
 READ_ACTION_PATTERN: Final = (
     r"[a-z0-9-]+:(?:GET|(?:Admin|Batch)?(?:Describe|Get|List|Lookup|Search|View)[A-Za-z0-9]*)"
@@ -34,6 +40,7 @@ _CALLER_POLICIES: Final = {
     "identity-based policy": "an identity-based policy",
     "permissions boundary": "a permissions boundary",
 }
+_NOT_GRANTED: Final = "because no identity-based policy allows"
 _OWN_DENY: Final = "explicit deny in an identity-based policy"
 _OWN_DENY_ADVICE: Final = "A Deny statement in the caller's own policies applies, which no grant overrides"
 # For example "because public policies are prevented by the BlockPublicPolicy setting" (S3 User Guide).
@@ -98,6 +105,31 @@ def describe_other_policy(message: str) -> str:
     if not match:
         return ""
     return f"No Driftwarden setting overrides the {match[1]}: change that policy"
+
+
+def advise_on_unlisted_type(resource_type: str, actions: Iterable[str], message: str) -> str:
+    """Advise adding a type to `resource_types`, if that may be why a narrowed role was denied a read.
+
+    The role has the `actions` of every listed type. So if it lacks one of them, the type is not listed.
+
+    Args:
+        resource_type: The type of the resource that was read.
+        actions: The IAM actions that the call is known to need.
+        message: AWS's error message.
+
+    Returns:
+        Advice without a final period, or "" if the role is not narrowed or the denial has another cause.
+    """
+    if not is_role_narrowed() or describe_other_policy(message) or _OWN_DENY in message:
+        return ""
+    granted = {action.lower() for action in actions if not is_data_action(action)}
+    denied = find_denied_action(message).lower()
+    if not granted or (denied and denied not in granted):
+        return ""
+    advice = advise_adding_type(resource_type)
+    if _NOT_GRANTED in message:
+        return f"To scan this type, {advice}"
+    return f"Unless it is listed already, {advice}. Otherwise check the resource's own policy"
 
 
 def advise_on_denied_read(actions: Iterable[str], message: str) -> str:

@@ -13,6 +13,8 @@ from typing import Final
 DEPLOYED_ENV_VAR: Final = "DRIFTWARDEN_DEPLOYED"
 HAS_SECRETS_ENV_VAR: Final = "DRIFTWARDEN_HAS_SECRETS"
 """Set if any `secrets` setting of the deployment lists a Secrets Manager secret."""
+NARROWED_ENV_VAR: Final = "DRIFTWARDEN_HAS_RESOURCE_TYPES"
+"""Set if `resource_types` narrows a scanner's role. The list itself could exceed Lambda's 4 KB."""
 READER_ROLE_NAME: Final = "driftwarden-reader"
 _HUB_READER_ENV_VARS: Final = ("OWN_READER_ARN", "FLEET_READER_ARN")
 
@@ -20,6 +22,11 @@ _HUB_READER_ENV_VARS: Final = ("OWN_READER_ARN", "FLEET_READER_ARN")
 def is_deployed() -> bool:
     """Return whether a deployment runs this code. A command uses the caller's permissions instead."""
     return DEPLOYED_ENV_VAR in os.environ
+
+
+def is_role_narrowed() -> bool:
+    """Return whether this code runs in a scanner whose role can read only its `resource_types`."""
+    return NARROWED_ENV_VAR in os.environ
 
 
 def may_read_secrets(role_arn: str | None) -> bool:
@@ -49,6 +56,11 @@ def advise_additions(settings: Mapping[str, Iterable[str]]) -> str:
     """Advise adding values to list settings, such as `{"secrets": [arn]}`."""
     lines = " and ".join(f"`{name} = {json.dumps(list(values))}`" for name, values in settings.items())
     return advise_change(f"add {lines}")
+
+
+def advise_adding_type(resource_type: str) -> str:
+    """Advise adding a type to `resource_types`. A line to paste would replace the types that it has."""
+    return advise_change(f'add "{resource_type}" to the stack\'s `resource_types`')
 
 
 def join_advice(*clauses: str) -> str:

@@ -16,7 +16,7 @@ from typing import Any, Final
 from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError, ParamValidationError
 
-from driftwarden.aws.denials import advise_on_denied_read, find_denied_action
+from driftwarden.aws.denials import advise_on_denied_read, advise_on_unlisted_type, find_denied_action
 from driftwarden.aws.error_codes import (
     ACCESS_DENIED_CODES,
     THROTTLING_CODES,
@@ -226,7 +226,8 @@ def wrap_client_error(
         schema = get_schema(record.resource_type)
         if schema and schema.read_actions:
             needed_actions = schema.read_actions
-    advice = advise_on_denied_read(needed_actions, message)
+    advice = advise_on_unlisted_type(record.resource_type, needed_actions, message)
+    advice = advice or advise_on_denied_read(needed_actions, message)
     return ReadError(
         f"{summary}. {advice}.",
         operation=operation,

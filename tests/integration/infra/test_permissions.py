@@ -108,6 +108,12 @@ def test_functions_know_that_no_secret_is_listed(large_deployment: SynthesizedAp
     assert "DRIFTWARDEN_HAS_SECRETS" not in str(large_deployment.find_resources("AWS::Lambda::Function"))
 
 
+def test_only_the_scanner_with_resource_types_is_told_that_it_is_narrowed(example: SynthesizedApp) -> None:
+    functions = example.find_resources("AWS::Lambda::Function").values()
+    (narrowed,) = (item for item in functions if "DRIFTWARDEN_HAS_RESOURCE_TYPES" in str(item))
+    assert narrowed["Description"].startswith("Driftwarden: scans Shop in")
+
+
 def test_only_configured_secrets_are_readable(example: SynthesizedApp) -> None:
     secret = find_statement(example.get_scanner_statements("Shop"), "ReadNamedSecrets")
     arn = "arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop/db-AbCdEf"

@@ -38,6 +38,23 @@ def test_init_lists_root_stacks_and_nested_secrets(
     assert SECRET not in path.read_text() + result.output
 
 
+def test_init_suggests_the_types_that_scans_read(
+    run: CliRunner, cloudformation: FakeCloudFormation, tmp_path: Path
+) -> None:
+    unread = ("Custom::Seed", "AWS::CloudFormation::CustomResource", "AWS::CDK::Metadata", "AWS::New::Thing")
+    types = ("AWS::SNS::Topic", "Custom::LogRetention", "Acme::Db::Cluster", *unread)
+    child = cloudformation.deploy("Shop-Data-1A", {f"R{i}": (name, "id", {}) for i, name in enumerate(types)})
+    cloudformation.deploy("Shop", {"Data": (NESTED, child.arn, {}), "Queue": ("AWS::SQS::Queue", "url", {})})
+    path = tmp_path / "config.toml"
+    run("init", "Shop", "-o", str(path))
+    assert load_config(path).stacks[0].resource_types is None
+
+    path.write_text(path.read_text().replace("# resource_types", "resource_types"))
+
+    (shop,) = load_config(path).stacks
+    assert shop.resource_types == ["AWS::SNS::Topic", "AWS::SQS::Queue", "Custom::LogRetention"]
+
+
 def test_permissions_cover_the_template_and_no_stack_write(run: CliRunner) -> None:
     statements = run("permissions", "Shop", "--revert").reports["Statement"]
     actions = {action for statement in statements for action in statement["Action"]}

@@ -103,6 +103,38 @@ def test_warns_about_what_is_missing(run: CliRunner) -> None:
     assert load_config(CONFIG).fleets
 
 
+def test_suggests_the_resource_types_of_each_listed_stack(run: CliRunner) -> None:
+    topic = {"resourceType": "AWS::SNS::Topic", "physicalId": "arn", "properties": {}}
+    put_state("Billing", {"Queue": build_queue_state("url")})
+    put_state("Empty", {})
+    put_state("Shop", {"Queue": build_queue_state("url")})
+    put_state("Shop~Child", {"Topic": topic})
+    run("init", "Billing", "Empty")
+    run("init", "Shop", "--yes")
+    CONFIG.write_text(CONFIG.read_text().replace("# resource_types", "resource_types"))
+    assert [stack.resource_types for stack in load_config(CONFIG).stacks] == [
+        ["AWS::SQS::Queue"],
+        None,
+        ["AWS::SNS::Topic", "AWS::SQS::Queue"],
+    ]
+
+
+@pytest.mark.parametrize("body", [b"{", None], ids=["state", "record"])
+def test_suggests_no_types_if_a_part_is_unreadable(run: CliRunner, body: bytes | None) -> None:
+    put_state("Shop", {"Queue": build_queue_state("url")})
+    put_state("Shop~Child", {"Topic": {"physicalId": 1}}, body=body)
+    run("init", "Shop")
+    assert "resource_types =" not in CONFIG.read_text()
+    assert "a part of this stack could not be read" in CONFIG.read_text()
+
+
+def test_fleet_gets_no_resource_types_to_uncomment(run: CliRunner) -> None:
+    put_state("Shop", {"Queue": build_queue_state("url")})
+    run("init")
+    assert "resource_types" not in CONFIG.read_text()
+    assert "security.md#narrow-the-roles" in CONFIG.read_text()
+
+
 def test_never_overwrites_a_file(run: CliRunner) -> None:
     put_state("Shop", {})
     CONFIG.write_text("mine")

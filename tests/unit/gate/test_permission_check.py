@@ -43,7 +43,7 @@ def check(
         "granted action": (GRANTS, FUNCTION, Access({"lambda:TagResource"}, set()), []),
         "missing action": (
             GRANTS,
-            "ECS::Service",
+            FUNCTION,
             Access({"ecs:UpdateService"}, set()),
             ["extra_write_actions"],
         ),

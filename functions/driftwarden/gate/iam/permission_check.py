@@ -13,7 +13,7 @@ from typing import Final
 
 from driftwarden.aws.denials import explain_denied_write, find_denied_action, find_denied_resource
 from driftwarden.core.advice import RESTORE_BY_HAND
-from driftwarden.core.deployment_settings import advise_additions
+from driftwarden.core.deployment_settings import advise_adding_type, advise_additions
 from driftwarden.gate.iam.admin_roles import find_admin_role
 from driftwarden.gate.iam.arn_formats import WILDCARD
 from driftwarden.gate.iam.pass_role import list_service_principals
@@ -60,6 +60,10 @@ class RevertGrants:
         """The allowed values of `iam:PassedToService`."""
         return self.pass_roles_to or list_service_principals(self.resource_types or list_default_types())
 
+    def is_unlisted(self, resource_type: str) -> bool:
+        """Return whether `resource_types` narrows the role to other types."""
+        return bool(self.resource_types) and resource_type not in self.resource_types
+
     def find_missing(self, actions: set[str]) -> set[str]:
         """Return those of `actions` that are not allowed."""
         return {action for action in actions if action.lower() not in self.actions}
@@ -70,10 +74,13 @@ def check_access(grants: RevertGrants, update: UpdateContext, redact: Callable[[
 
     If there is no such reason, return None and add a warning to `update` for each denial that is possible.
     """
+    resource_type = update.record.resource_type
 
     def advise_settings(access: Access) -> str:
         missing = _find_missing_settings(grants, access, redact)
-        principals = {*list_service_principals([update.record.resource_type])}
+        if "extra_write_actions" in missing and grants.is_unlisted(resource_type):
+            return advise_adding_type(resource_type)
+        principals = {*list_service_principals([resource_type])}
         if access.roles and principals and principals.isdisjoint(grants.service_principals):
             missing["pass_roles_to"] = sorted(principals)
         return _advise_additions(missing)

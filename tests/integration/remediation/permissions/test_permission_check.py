@@ -77,7 +77,7 @@ def test_unchanged_role_is_not_passed(sandbox: Sandbox) -> None:
 def test_type_missing_from_the_configuration_is_reported(sandbox: Sandbox) -> None:
     edit_state_machine(sandbox, tracingConfiguration={"enabled": True})
     (refusal,) = plan(sandbox, resource_types=("AWS::SQS::Queue",)).refused
-    assert '`extra_write_actions = ["states:UpdateStateMachine"]`' in refusal.reason
+    assert 'add "AWS::StepFunctions::StateMachine" to the stack\'s `resource_types`' in refusal.reason
 
 
 def test_removal_that_the_role_cannot_send_is_not_offered(sandbox: Sandbox) -> None:
@@ -94,7 +94,7 @@ def test_removal_that_the_role_cannot_send_is_not_offered(sandbox: Sandbox) -> N
     s3.put_bucket_policy(Bucket="files", Policy=json.dumps({"Statement": [statement]}))
     assert plan(sandbox) == sandbox.plan()
     checked = plan(sandbox, resource_types=("AWS::SQS::Queue",))
-    assert "s3:DeleteBucketPolicy" in checked.removals[0].items[0].cannot
+    assert 'add "AWS::S3::Bucket" to' in checked.removals[0].items[0].cannot
 
 
 def test_planning_sends_no_write(sandbox: Sandbox) -> None:

@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 import tomllib
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import chain, count
@@ -15,12 +15,14 @@ from typing import Final, TypeAlias
 
 from driftwarden.cli.commands.init import InitOptions
 from driftwarden.cli.commands.init.existing_file import ExistingFile
+from driftwarden.cli.commands.init.narrow_roles import FLEET_COMMENT, suggest_resource_types
 from driftwarden.cli.commands.init.secret_access import build_secret_settings, find_state_key
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import ConfigurationError, StateError, StateNotFound, UsageError
+from driftwarden.core.findings import StackReport
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackState
@@ -43,11 +45,20 @@ _DEFAULT_FILE: Final = Path("infra/watched-stacks.toml")
 """The file that `make deploy` reads unless it is given another."""
 
 _Settings: TypeAlias = dict[str, str | Sequence[str] | bool]
-_Table: TypeAlias = tuple[str, _Settings]
-"""A header such as `[[stacks]]`, and the settings below it."""
+_StackGroups: TypeAlias = dict[StackRef, list[StackState | StackReport]]
+"""Each outermost stack with its nested stacks, which share a scanner. An unreadable stack is a report."""
 _REFERENCE: Final = "docs/reference/configuration.md"
 _MAX_NAMES: Final = 10
 _MAX_FLEET_NAME_LENGTH: Final = 30
+
+
+@dataclass(frozen=True, slots=True)
+class _Table:
+    """A header such as `[[stacks]]`, the settings below it, and the comments below those."""
+
+    header: str
+    settings: _Settings
+    comments: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +101,7 @@ def run_init(options: InitOptions) -> int:
 
     defaults: _Settings = {"alert_subscriptions": list(dict.fromkeys(options.subscribe))}
     defaults |= _build_state_settings(session, options, [*selection.listed, *selection.discovered])
-    tables = [("[defaults]", defaults), *_build_tables(session, options, search, selection, ())]
+    tables = [_Table("[defaults]", defaults), *_build_tables(session, options, search, selection, ())]
     with path.open("x", encoding="utf-8") as file:
         file.write(f"{_HEADER}\n\n{_format_tables(tables)}")
 
@@ -116,7 +127,7 @@ def _advise_on_deploy(
     """Return the next step. A deploy deletes the scanners of each table that the new file lacks."""
     omitted = []
     if deployment:
-        written = {(table.get("name"), table.get("region")) for _, table in tables}
+        written = {(table.settings.get("name"), table.settings.get("region")) for table in tables}
         stacks = deployment.list_targets(StackScanTarget)
         fleets = deployment.list_targets(FleetScanTarget)
         omitted += [
@@ -159,9 +170,9 @@ def _append_tables(
     tables = _build_tables(session, options, search, added, [fleet.name for fleet in existing.fleets])
     # The file's [defaults] may be for CloudFormation only, or for another state bucket.
     state = _build_state_settings(session, options, [*listed, *selection.discovered])
-    for _, table in tables:
-        if table.get("source") != SourceKind.CLOUDFORMATION:
-            table.update(state)
+    for table in tables:
+        if table.settings.get("source") != SourceKind.CLOUDFORMATION:
+            table.settings.update(state)
     addition = _format_tables(tables)
     session.out.write_document([f"\n{addition}\n".encode()], None)
     after = _append_text(before, addition, path)
@@ -260,16 +271,15 @@ def _limit_to_searched(
     return replace(options, regions=tuple(regions))
 
 
-def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
-    """Map each outermost selected stack to its state and that of its nested stacks, which share a scanner."""
+def _load_stack_groups(session: CommandSession, refs: Sequence[StackRef]) -> _StackGroups:
+    """Load the selected stacks, and warn about each that cannot be read."""
     selected = sorted(refs)
     # An ancestor's name is a prefix of the nested stack's, so the outermost one sorts first.
     roots = {ref: next(filter(ref.is_nested_in, selected), ref) for ref in selected}
-    groups: dict[StackRef, list[StackState]] = {root: [] for root in roots.values()}
+    groups: _StackGroups = {root: [] for root in roots.values()}
     for ref, state in zip(roots, load_states(session, list(roots), raise_errors=False), strict=True):
-        if isinstance(state, StackState):
-            groups[roots[ref]].append(state)
-        else:
+        groups[roots[ref]].append(state)
+        if isinstance(state, StackReport):
             session.out.warn(f"The secrets of {ref.name} are not listed. {state.resources[0].reason}")
     return groups
 
@@ -283,14 +293,16 @@ def _build_tables(
 ) -> list[_Table]:
     """Return a table for each listed stack, and one for the fleet, whose name is not in `fleet_names`."""
 
-    def load_groups(refs: Sequence[StackRef]) -> dict[StackRef, list[StackState]]:
-        groups: dict[StackRef, list[StackState]] = {}
+    def load_groups(refs: Sequence[StackRef]) -> _StackGroups:
+        groups: _StackGroups = {}
         for kind, source_refs in group_by(set(refs), lambda ref: ref.source).items():
             groups |= _load_stack_groups(search.open_session(kind), source_refs)
         return dict(sorted(groups.items()))
 
     tables = [
-        ("[[stacks]]", _build_stack_table(session, options, ref, states))
+        _Table(
+            "[[stacks]]", _build_stack_table(session, options, ref, states), suggest_resource_types(states)
+        )
         for ref, states in load_groups(selection.listed).items()
     ]
     if selection.patterns:
@@ -298,7 +310,8 @@ def _build_tables(
         if "*" not in selection.patterns:
             fleet["include"] = list(selection.patterns)
         members = chain.from_iterable(load_groups(selection.discovered).values())
-        tables.append(("[[fleets]]", fleet | _build_fleet_table(session, options, members)))
+        fleet |= _build_fleet_table(session, options, members)
+        tables.append(_Table("[[fleets]]", fleet, [FLEET_COMMENT]))
     return tables
 
 
@@ -327,7 +340,7 @@ def _build_state_settings(
 
 
 def _build_stack_table(
-    session: CommandSession, options: InitOptions, ref: StackRef, states: Sequence[StackState]
+    session: CommandSession, options: InitOptions, ref: StackRef, states: Sequence[StackState | StackReport]
 ) -> _Settings:
     table: _Settings = {"name": ref.name, "region": ref.region or session.clients.region}
     table["source"] = ref.source.value
@@ -336,7 +349,7 @@ def _build_stack_table(
 
 
 def _build_fleet_table(
-    session: CommandSession, options: InitOptions, states: Iterable[StackState]
+    session: CommandSession, options: InitOptions, states: Iterable[StackState | StackReport]
 ) -> _Settings:
     table: _Settings = {}
     if options.source:
@@ -348,17 +361,18 @@ def _build_fleet_table(
 
 
 def _format_tables(tables: Iterable[_Table]) -> str:
-    return "\n\n".join(_format_table(header, settings) for header, settings in tables) + "\n"
+    return "\n\n".join(map(_format_table, tables)) + "\n"
 
 
-def _format_table(header: str, settings: Mapping[str, str | Sequence[str] | bool]) -> str:
+def _format_table(table: _Table) -> str:
     """Format the settings that are not empty or false. The JSON of these values is also valid TOML."""
-    lines = [header]
-    for key, value in settings.items():
+    lines = [table.header]
+    for key, value in table.settings.items():
         if not value:
             continue
         indent = None
         if isinstance(value, list) and len(value) > 1:
             indent = 2
         lines.append(f"{key} = {json.dumps(value, indent=indent, ensure_ascii=False)}")
+    lines += (f"# {comment}" for comment in table.comments)
     return "\n".join(lines)

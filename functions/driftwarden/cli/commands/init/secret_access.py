@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.cli.session import CommandSession
+from driftwarden.core.findings import StackReport
 from driftwarden.core.model import StackState
 from driftwarden.secrets.resolve.fetch import SecretLocation
 from driftwarden.secrets.resolve.required_reads import get_required_reads
@@ -16,9 +17,10 @@ from driftwarden.storage.s3 import AWS_ERRORS
 
 
 def build_secret_settings(
-    session: CommandSession, states: Iterable[StackState], table: str
+    session: CommandSession, stacks: Iterable[StackState | StackReport], table: str
 ) -> dict[str, list[str]]:
     """Return the settings that let a scanner resolve the stacks' references. Warnings name the `table`."""
+    states = (stack for stack in stacks if isinstance(stack, StackState))
     secrets = set()
     keys = set()
     for read in sorted({read for state in states for read in get_required_reads(state)}):
