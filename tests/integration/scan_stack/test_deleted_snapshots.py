@@ -88,10 +88,8 @@ def test_alert_says_what_was_lost_and_what_to_do(monkeypatch: pytest.MonkeyPatch
     assert alert["subject"].startswith("HIGH")
     assert alert["subject"].endswith("its snapshot was deleted")
     assert f"The snapshot of stack {name} and its backup were deleted." in text
-    assert "such as a function's code, now count as correct" in text
-    assert (
-        "restore the snapshot within 30 days: docs/guides/troubleshooting.md#a-snapshot-was-deleted" in text
-    )
+    assert "such as a function's code, that were made before now count as correct" in text
+    assert f"s3://reports/snapshots/123456789012/us-east-1/cfn.{name}.json within 30 days" in text
     assert "cannot tell" not in text
     assert alert["page"].removeprefix("s3://reports/") in stacks.account.objects
     assert stacks.account.pager.counts == (0, 0)

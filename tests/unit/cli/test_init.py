@@ -119,8 +119,8 @@ def test_suggests_the_resource_types_of_each_listed_stack(run: CliRunner) -> Non
     ]
 
 
-@pytest.mark.parametrize("body", [b"{", None], ids=["state", "record"])
-def test_suggests_no_types_if_a_part_is_unreadable(run: CliRunner, body: bytes | None) -> None:
+@pytest.mark.parametrize("body", [b"{", b""], ids=["state", "record"])
+def test_suggests_no_types_if_a_part_is_unreadable(run: CliRunner, body: bytes) -> None:
     put_state("Shop", {"Queue": build_queue_state("url")})
     put_state("Shop~Child", {"Topic": {"physicalId": 1}}, body=body)
     run("init", "Shop")

@@ -71,11 +71,12 @@ class SnapshotObjects:
 
     def describe_deletion(self, snapshot_id: str) -> Notice:
         """Return the notice that both objects of the snapshot with this id were deleted."""
-        # An alert cuts a notice at 400 characters, so the guide has the steps and the object's key.
         message = (
-            f"The snapshot of stack {self.stack.name} and its backup were deleted. Unreported edits of "
-            "undeclared values, such as a function's code, now count as correct. To find such edits, restore "
-            "the snapshot within 30 days: docs/guides/troubleshooting.md#a-snapshot-was-deleted"
+            f"The snapshot of stack {self.stack.name} and its backup were deleted. Edits of undeclared "
+            "values, such as a function's code, that were made before now count as correct, unless they were "
+            "already reported. To find such edits, restore the version from before the deletion of "
+            f"s3://{self._bucket.name}/{build_snapshot_key(self.stack)} within 30 days, and scan again. "
+            "See docs/guides/troubleshooting.md#a-snapshot-was-deleted."
         )
         return Notice(kind="snapshotDeleted", message=message, fingerprint=snapshot_id)
 
