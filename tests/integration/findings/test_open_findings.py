@@ -197,6 +197,8 @@ def test_new_capture_proves_nothing(
     before = alert_edit(stack, name)
     lose_snapshot(stack)
     monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key" if has_key else "")
+    (alert,) = stack.scan()
+    assert ([notice["kind"] for notice in alert["notices"]], list_ends([alert])) == (["snapshotDeleted"], [])
     assert_still_open(stack, before)
     stack.function_settings["Handler"], stack.live["Function"] = "index.main", 1
     assert (list_ends(stack.scan()), stack.scan()) == (["resolved"], [])

@@ -344,7 +344,8 @@ class TestCorruptObjects:
     def test_finding_stays_open_without_any_snapshot(self, stack: WatchedStack) -> None:
         edit(stack, Function=5, Queue=5)
         stack.objects = {key: body for key, body in stack.objects.items() if not key.startswith(SNAPSHOT)}
-        (alert,) = stack.scan() + edit(stack, Queue=30)
+        deletion, alert = stack.scan() + edit(stack, Queue=30)
+        assert [notice["kind"] for notice in deletion["notices"]] == ["snapshotDeleted"]
         assert (alert["kind"], alert["findings"][0]["logicalId"]) == ("ended", "Function")
         stack.deploy(Function=2)
         assert get_kinds(stack.scan()) == ["resolved"]
