@@ -69,6 +69,17 @@ class SnapshotObjects:
             return notice.append("A new snapshot records the undeclared values as they are now.")
         return notice.append("Its backup is used.")
 
+    def describe_deletion(self, snapshot_id: str) -> Notice:
+        """Return the notice that both objects of the snapshot with this id were deleted."""
+        message = (
+            f"The snapshot of stack {self.stack.name} and its backup were deleted. Edits of undeclared "
+            "values, such as a function's code, that were made before now count as correct, unless they were "
+            "already reported. To find such edits, restore the version from before the deletion of "
+            f"s3://{self._bucket.name}/{build_snapshot_key(self.stack)} within 30 days, and scan again. "
+            "See docs/guides/troubleshooting.md#a-snapshot-was-deleted."
+        )
+        return Notice(kind="snapshotDeleted", message=message, fingerprint=snapshot_id)
+
     def save(self, snapshot: StackSnapshot) -> None:
         """Write the snapshot and its backup to S3, unless they are up to date. Raises PublishError."""
         if snapshot == self._primary == self._backup:
