@@ -8,6 +8,6 @@ SUCCESS: Final = 0
 FAILED: Final = 1
 """Exit code for both drift and errors, as in `cdkd drift`."""
 PARTIAL: Final = 2
-"""Exit code of a revert or an acceptance that leaves some of the selected findings open."""
+"""Exit code of a revert or an acceptance that leaves some findings open, and of an incomplete CSV file."""
 INTERRUPTED: Final = 130
 """128 + SIGINT, as shells report it."""

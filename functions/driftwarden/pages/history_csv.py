@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from itertools import chain
 from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.log.recent import LogGap
 from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.pages.history import HistoryRow, TimelineStep
 from driftwarden.pages.stacks import StackView
@@ -31,10 +33,28 @@ _COLUMNS: Final = (
 
 
 def render_history_csv(
-    rows: Iterable[HistoryRow], stacks: Mapping[StackId, StackView], index: ReportIndex
+    rows: Iterable[HistoryRow],
+    stacks: Mapping[StackId, StackView],
+    index: ReportIndex,
+    gaps: Iterable[LogGap],
 ) -> bytes:
-    """Render the rows, whose reports must be in `index`. Each name is marked as in `EventEntry.actor`."""
-    return render_table(_COLUMNS, (_build_cells(row, stacks, index) for row in rows))
+    """Render the rows, whose reports must be in `index`. Each name is marked as in `EventEntry.actor`.
+
+    The gaps come first, so that whoever opens the file sees that it is incomplete.
+    """
+    edits = (_build_cells(row, stacks, index) for row in rows)
+    return render_table(_COLUMNS, chain(map(_build_gap_cells, gaps), edits))
+
+
+def _build_gap_cells(gap: LogGap) -> dict[str, str]:
+    return {
+        "foundAt": gap.day,
+        "title": f"This file may lack an edit of this stack, or some steps of an edit. {gap.problem}",
+        "state": "invalid",
+        "account": gap.stack.account,
+        "region": gap.stack.region,
+        "stack": gap.stack.name,
+    }
 
 
 def _build_cells(row: HistoryRow, stacks: Mapping[StackId, StackView], index: ReportIndex) -> dict[str, str]:
@@ -56,6 +76,8 @@ def _build_cells(row: HistoryRow, stacks: Mapping[StackId, StackView], index: Re
     }
     if not (cells["physicalId"] or index.is_complete(row.timeline)):
         cells["physicalId"] = "(the report could not be read)"
+    elif index.lacks_report(row.timeline):
+        cells["physicalId"] = "(no report)"
     if row.made:
         cells |= {"author": str(row.made.actor), "cloudTrailEventId": row.made.first.request_id}
     if row.made and (write := index.get_write(row.made.first)):
@@ -63,8 +85,8 @@ def _build_cells(row: HistoryRow, stacks: Mapping[StackId, StackView], index: Re
     if row.approved:
         cells["approver"] = str(row.approved.actor)
         cells["approvedAt"] = format_timestamp(row.approved.first.occurred_at)
-    if row.state.is_over and row.closed:
-        cells["endedAt"] = format_timestamp(row.closed.first.occurred_at)
+    if ended_at := row.timeline.ended_at:
+        cells["endedAt"] = format_timestamp(ended_at)
     return cells
 
 

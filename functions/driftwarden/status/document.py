@@ -225,12 +225,6 @@ class StackRow(LenientModel, StackFieldsMixin):
         return [finding.severity for finding in self.findings]
 
     @property
-    def drifted_since(self) -> str:
-        """When a scan found its oldest open, accepted or ignored finding, or "" if it has no finding."""
-        times = [self.oldest_finding, *(finding.first_seen for finding in self.suppressed)]
-        return min(filter(None, times), default="")
-
-    @property
     def has_scan_problem(self) -> bool:
         """Whether its scan is missing, failed or incomplete, so that it may have more drift."""
         return bool(self.problem or self.incomplete)

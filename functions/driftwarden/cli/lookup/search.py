@@ -23,6 +23,10 @@ from driftwarden.wording.description import ResourceName
 
 _UNKNOWN: Final = "unknown"
 """`by:unknown` finds the edits that lack an author."""
+INCOMPLETE_CSV: Final = (
+    "The CSV file may lack an edit or some of its steps, because some stored events are not valid. Its first "
+    "rows name the S3 objects with those events. Check CloudTrail for edits of their stacks."
+)
 
 
 class RowFilter(NamedTuple):
@@ -82,16 +86,28 @@ class HistoryMatches(NamedTuple):
     Attributes:
         unreadable: The number of reports that could not be searched.
         undecided: The number of edits that are not in `rows`, but whose unreadable report might match.
+        unreported: The number of edits that are not in `rows`, and have no report that could be searched.
     """
 
     rows: list[HistoryRow]
     unreadable: int = 0
     undecided: int = 0
+    unreported: int = 0
 
     def describe_undecided(self) -> str:
         return (
             f"The names and values of {format_count(self.undecided, 'edit')} were not searched, because a "
             "report could not be read. A match may be missing."
+        )
+
+    def describe_unreported(self) -> str:
+        """Return a warning if some of the searched edits have no report, or else ""."""
+        if not self.unreported:
+            return ""
+        return (
+            f"Resource names and values are not known for {format_count(self.unreported, 'edit')} in this "
+            "period, because no deployed scan found the edit, or its report has expired. To find such an "
+            "edit, search for its stack or logical id."
         )
 
 
@@ -116,12 +132,15 @@ class HistorySearch:
         unreadable = self._load_reports(allowed)
         matches = []
         undecided = 0
+        unreported = 0
         for row in allowed:
             if self.search.has_words(self._iter_texts(row), self.index.get_physical_id(row.timeline)):
                 matches.append(row)
             elif not self.index.is_complete(row.timeline):
                 undecided += 1
-        return HistoryMatches(matches, unreadable, undecided)
+            elif self.index.lacks_report(row.timeline):
+                unreported += 1
+        return HistoryMatches(matches, unreadable, undecided, unreported)
 
     def describe_unknown_authors(self, rows: Sequence[HistoryRow]) -> str:
         """Return a warning if a search by author cannot tell for some of the searched rows, or else ""."""
@@ -137,23 +156,24 @@ class HistorySearch:
         """Put the physical ids of the shown rows into `index`, and count the unreadable reports."""
         if self.search.words:  # `find` has read the reports of all rows.
             return matches.unreadable
-        # A row with only the gate's events names no report, and lacks only its name.
-        return self._load_reports(row for row in shown if any(e.report_key for e in row.timeline.events))
+        return self._load_reports(shown)
 
     def render_csv(self, log: RecentEvents, matches: HistoryMatches) -> bytes:
-        """Return the matches as a CSV file.
+        """Return the matches as a CSV file, after a row for each object of the log that has invalid lines.
+
+        The log cannot be repaired, so an invalid line must not block the file. A failed read can be retried.
 
         Raises:
-            PublishError: A match may be missing. An auditor who gets the file could not tell.
+            PublishError: A match may be missing, because a log object or a report could not be read.
         """
         refusal = "The CSV file was not written, because an edit could be missing from it."
-        if log.omitted:
-            raise PublishError(f"{refusal} {log.omitted[0]}")
+        if log.errors:
+            raise PublishError(f"{refusal} {log.errors[0]}")
         if matches.undecided:
             advice = "Try again, or export the period without search words."
             raise PublishError(f"{refusal} {matches.describe_undecided()} {advice}")
         self.load_names(matches, matches.rows)
-        return render_history_csv(matches.rows, self.stacks, self.index)
+        return render_history_csv(matches.rows, self.stacks, self.index, log.gaps)
 
     def _load_reports(self, rows: Iterable[HistoryRow]) -> int:
         return self.index.load(self.bucket, (row.timeline for row in rows))
@@ -177,7 +197,7 @@ class HistorySearch:
         yield from (first.logical_id, first.construct_path, first.resource_type)
         for event in row.timeline.events:
             yield from (event.finding_id, event.title, event.path, event.occurred_at.date().isoformat())
-            yield from (event.event, event.actor, event.reason, event.plan_id, event.mark)
+            yield from (event.event, event.actor, event.reason, event.plan_id, event.mark, event.operation)
         yield from self.index.iter_texts(row.timeline)
         if edit := row.find_live_edit(self.stacks):
             yield from _iter_edit_texts(edit)

@@ -18,7 +18,7 @@ from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import CredentialsError, PublishError
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.lookup import Deployment
-from driftwarden.findings.log.period import LogReader, Period
+from driftwarden.findings.log.period import WHOLE_LOG, LogReader, Period
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
 from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.gate.client import ApprovalClient
@@ -60,10 +60,9 @@ class LoadedStatus:
 
 
 class _SearchedLog(NamedTuple):
-    """The edits since a day, which are valid as long as `status`."""
+    """The edits of the whole log, which are valid as long as `status`."""
 
     status: LoadedStatus
-    since: str
     history: LoadedHistory
 
 
@@ -172,15 +171,16 @@ class Workspace:
         status = self.load()
         with self._search_lock:  # Not the lock of `load`, so that the other pages work meanwhile.
             last = self._searched
-            if last is None or last.status is not status or last.since != period.since:
+            if last is None or last.status is not status:
                 earlier = last.history if last else status.history
                 unlogged = [row.stack_id for row in self._rows if not row.is_logged]
                 reader = LogReader(self.open_reports(), unlogged, earlier=earlier.recent)
-                log = reader.load_edits(period, {row.stack_id: row.drifted_since for row in self._rows})
-                log.omitted = list(map(self.redactor.sanitize_text, log.omitted))
-                last = _SearchedLog(status, period.since, LoadedHistory(log, _update_rows(earlier, log)))
+                log = reader.load_events(WHOLE_LOG)
+                last = _SearchedLog(status, LoadedHistory(log, _update_rows(earlier, log)))
                 self._searched = last
-        return replace(last.history, rows=[row for row in last.history.rows if period.overlaps(row.timeline)])
+        log = period.select_gaps(last.history.recent)
+        log.omitted = list(map(self.redactor.sanitize_text, log.omitted))
+        return LoadedHistory(log, [row for row in last.history.rows if period.overlaps(row.timeline)])
 
     def _read_status(self, now: datetime) -> LoadedStatus:
         """Only the objects that have changed since the last call are read."""

@@ -3,24 +3,28 @@
 For example, an auditor asks for all edits in March, and no event may be missing. Scanners and the approval
 gate each write a log in S3. A scanner first saves its events in the stack's finding history, where they are
 pending until it copies them to the log. This module reads all three places.
+
+An edit can be live throughout March without having an event in March. To find the edits of a period, a caller
+therefore loads `WHOLE_LOG`, and then selects with `Period.overlaps` and `Period.select_gaps`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.timestamps import EPOCH, format_timestamp
+from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.log.description import sort_events
 from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
-from driftwarden.findings.log.recent import RecentEvents, read_objects
-from driftwarden.findings.log.timelines import EditTimeline
+from driftwarden.findings.log.recent import LogGap, RecentEvents, read_objects
+from driftwarden.findings.log.timelines import EditTimeline, build_timelines
 from driftwarden.findings.storage.store import load_history
-from driftwarden.storage.keys import GATE_LOG, SCAN_LOG
+from driftwarden.storage.keys import GATE_LOG, SCAN_LOG, build_history_key
 from driftwarden.storage.s3 import ReportBucket
 
 _DAY_LENGTH: Final = len("2026-01-31")
@@ -58,6 +62,23 @@ class Period(NamedTuple):
         is_late_enough = is_live or self.since <= format_timestamp(timeline.events[-1].occurred_at)
         return is_late_enough and self.ends_after(format_timestamp(timeline.found_at))
 
+    def select_gaps(self, log: RecentEvents) -> RecentEvents:
+        """Return the log with only those unreadable or invalid objects that can affect the period's edits.
+
+        An object from before the period's end can hide an edit that was live in the period. A later object
+        can only say what became of an edit, so it matters only if its stack has an edit in the period.
+        """
+        stacks = {gap.stack for gap in log.gaps}
+        events = sort_events({item: own for item, own in log.events.items() if item.stack in stacks})
+        edited = {edit.events[0].stack_id for edit in build_timelines(events) if self.overlaps(edit)}
+        gaps = [gap for gap in log.gaps if gap.day <= self.last_day or gap.stack in edited]
+        return replace(log, gaps=gaps, omitted=[gap.problem for gap in gaps])
+
+    def list_objects(self, bucket: ReportBucket) -> Iterator[LogObject]:
+        """Yield the log objects of the period's days. Raises `PublishError` if s3:ListBucket fails."""
+        for prefix in (SCAN_LOG, GATE_LOG):
+            yield from list_log(bucket, prefix, self.first_day, self.last_day)
+
     def describe(self, bucket: ReportBucket) -> str:
         """Return the period in words, such as `from 2026-01-01 to today`.
 
@@ -77,12 +98,12 @@ class Period(NamedTuple):
         return f"from {start} to {self.until or 'today'}"
 
 
+WHOLE_LOG: Final = Period(since="", until="")
+
+
 @dataclass(frozen=True, slots=True)
 class LogReader:
     """Loads all events of a period from the event log, however many there are.
-
-    The methods raise `PublishError` if s3:ListBucket fails. An object that cannot be read is named in
-    `RecentEvents.omitted`.
 
     Attributes:
         unlogged: The stacks whose finding history may have pending events.
@@ -96,60 +117,30 @@ class LogReader:
     earlier: RecentEvents | None = None
 
     def load_events(self, period: Period) -> RecentEvents:
-        """Return the logged events of the period's days, and all events still queued in histories."""
+        """Return the logged events of the period's days, and all events still queued in histories.
+
+        An object that is unreadable or invalid is named in `RecentEvents.gaps`.
+
+        Raises:
+            PublishError: s3:ListBucket failed.
+        """
         log = RecentEvents(first_day=period.first_day)
-        if self.earlier:  # Keep them all, so that a wider search after this one need not read them again.
-            log.bodies |= self.earlier.bodies
         map_concurrently(lambda stack: self._add_pending(log, stack), self.unlogged)
         # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
-        self._read(log, self._list(period.first_day, period.last_day))
+        objects = [item for item in period.list_objects(self.bucket) if self.includes(item.stack)]
+        cached = self.earlier.bodies if self.earlier else {}
+        read_objects(self.bucket, objects, log, cached, self.earlier)
         return log
-
-    def load_edits(self, period: Period, drifted_since: Mapping[StackId, str]) -> RecentEvents:
-        """Return all events of the edits that are live, or have an event since the period's first day.
-
-        This includes events outside the period, because an earlier event says who made an edit, and a later
-        event says how its finding closed.
-
-        Args:
-            period: The days to search.
-            drifted_since: Each stack's `StackRow.drifted_since`. A live edit may have had no event for
-                months, so the stack's log is read from that time.
-        """
-        log = self.load_events(Period(period.since, ""))
-        events = [event for own in log.events.values() for event in own]
-        found_on = {event.finding_id: event.first_seen for event in events if event.first_seen}
-        live_days = {stack: time[:_DAY_LENGTH] for stack, time in drifted_since.items() if time}
-        starts = {stack: day for stack, day in live_days.items() if day < log.first_day}
-        for event in events:
-            # The gate does not log when an edit was found, so that can be any earlier day.
-            found_at = event.first_seen or found_on.get(event.finding_id, EPOCH)
-            day = found_at.date().isoformat()
-            if day < starts.get(event.stack_id, log.first_day):
-                starts[event.stack_id] = day
-        if starts:
-            older = self._list(min(starts.values()), log.first_day)
-            self._read(log, (o for o in older if starts.get(o.stack, _NO_LAST_DAY) <= o.day < log.first_day))
-        return log
-
-    def _list(self, first_day: str, last_day: str) -> Iterator[LogObject]:
-        for prefix in (SCAN_LOG, GATE_LOG):
-            objects = list_log(self.bucket, prefix, first_day, last_day)
-            yield from (item for item in objects if self.includes(item.stack))
-
-    def _read(self, log: RecentEvents, objects: Iterable[LogObject]) -> None:
-        read_objects(self.bucket, list(objects), log, log.bodies, self.earlier)
 
     def _add_pending(self, log: RecentEvents, stack: StackId) -> None:
         try:
             stored = load_history(self.bucket, stack)
         except PublishError as error:
-            log.add_error(error)
+            log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
             return
         if stored.error:
-            log.omitted.append(
-                f"The record of earlier findings of {stack.name} {stored.error}. Events may be missing."
-            )
+            name = f"The record of earlier findings of {stack.name} ({build_history_key(stack)})"
+            log.add_gap(LogGap(stack, "", f"{name} {stored.error}. Events may be missing."))
         for path, body in queue_events(stored.content).pending_events.items():
             day, name = path.split("/")
             item = LogObject(SCAN_LOG, day, stack, name)

@@ -12,12 +12,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from itertools import islice
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from pydantic import AwareDatetime, Field
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
+from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import VersionedModel
 from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
@@ -69,6 +70,21 @@ class LogListing:
         return [item.key for item in self.objects]
 
 
+class LogGap(NamedTuple):
+    """An S3 object from which some events could not be loaded.
+
+    Attributes:
+        day: The day of its events, or "" for a finding history, whose pending events can be of any day.
+        problem: A sentence that names the object. It never quotes the content, which could be a secret.
+        is_failed_read: S3 did not return the object. Otherwise its content is invalid, and no retry helps.
+    """
+
+    stack: StackId
+    day: str
+    problem: str
+    is_failed_read: bool = False
+
+
 @dataclass(slots=True, kw_only=True)
 class RecentEvents:
     """The events that were loaded from the log, from `first_day` on, and what could not be loaded.
@@ -76,7 +92,7 @@ class RecentEvents:
     Attributes:
         has_older: The period has more objects than the limits allow.
         omitted: A sentence about each part of the log that is missing for another reason than its age.
-        errors: The sentences in `omitted` whose cause is a failed read.
+        gaps: The objects in `omitted` that are unreadable or invalid.
         bodies: The content of the next `EventCache`.
         incomplete_days: The days of the objects that `omitted` names.
     """
@@ -85,14 +101,19 @@ class RecentEvents:
     events: dict[LogObject, list[FindingEvent]] = field(default_factory=dict)
     has_older: bool = False
     omitted: list[str] = field(default_factory=list)
-    errors: list[str] = field(default_factory=list)
+    gaps: list[LogGap] = field(default_factory=list)
     bodies: dict[str, str] = field(default_factory=dict)
     incomplete_days: set[str] = field(default_factory=set)
 
-    def add_error(self, error: PublishError) -> None:
-        """Record a failed read."""
-        self.errors.append(str(error))
-        self.omitted.append(str(error))
+    @property
+    def errors(self) -> list[str]:
+        """The sentences in `omitted` whose cause is a failed read."""
+        return [gap.problem for gap in self.gaps if gap.is_failed_read]
+
+    def add_gap(self, gap: LogGap) -> None:
+        self.gaps.append(gap)
+        self.omitted.append(gap.problem)
+        self.incomplete_days.add(gap.day)
 
     def has_all_of(self, day: date) -> bool:
         """Return whether every event of a day was loaded."""
@@ -165,8 +186,7 @@ def read_objects(
 
     for item, body in zip(objects, map_concurrently(read, objects), strict=True):
         if isinstance(body, PublishError):
-            recent.add_error(body)
-            recent.incomplete_days.add(item.day)
+            recent.add_gap(LogGap(item.stack, item.day, str(body), is_failed_read=True))
             continue
         recent.bodies[item.key] = body
         content = body.encode()
@@ -175,8 +195,7 @@ def read_objects(
         else:
             recent.events[item] = list(item.parse(content))
         if len(recent.events[item]) < len(content.splitlines()):
-            recent.omitted.append(f"{item.key} has lines that are not valid events.")
-            recent.incomplete_days.add(item.day)
+            recent.add_gap(LogGap(item.stack, item.day, f"{item.key} has lines that are not valid events."))
 
 
 def _list_newest(bucket: ReportBucket, prefix: str, days: Sequence[str]) -> list[LogObject]:

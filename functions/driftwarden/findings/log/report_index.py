@@ -4,12 +4,16 @@ The event log cannot be changed, so it contains no physical id and no value: a s
 from it. Each event of a scan names that scan's report instead. A report is redacted, is kept as long as the
 log, and can be deleted. For example, the event about a bucket's policy has only the logical id `Receipts`,
 and its report has the bucket's name. This module reads those reports on demand, and stores nothing.
+
+Two kinds of edits have no report, which is not a fault. The approval gate can revert an edit before a scanner
+has found it. And the event about an edit's end names an earlier report, which expires before that event does.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from datetime import UTC, datetime
 from typing import NamedTuple
 
 from driftwarden.core.concurrency import map_concurrently
@@ -19,19 +23,33 @@ from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.event import FindingEvent
+from driftwarden.findings.log.objects import list_log
 from driftwarden.findings.log.timelines import EditTimeline
 from driftwarden.reports.document import ScanReport
-from driftwarden.storage.keys import build_json_key
+from driftwarden.storage.keys import REPORTS, SCAN_LOG, build_json_key, build_stack_path
 from driftwarden.storage.s3 import ReportBucket
 from driftwarden.wording.display import get_sides
 
 
 class _Source(NamedTuple):
-    """Says which scan report has one value of a finding. `key` is its S3 key, or "" if none was logged."""
+    """Says which scan report has one value of a finding.
+
+    Attributes:
+        key: The report's S3 key, or "" if the logged key is invalid.
+        is_closure: The event that names the report is a closure, and so was written after the report.
+    """
 
     stack: StackId
     key: str
     finding_id: str
+    is_closure: bool
+
+
+class Write(NamedTuple):
+    """The time and the operation of the API call that made an edit, as CloudTrail recorded them."""
+
+    time: str
+    event: str
 
 
 class _Reported(NamedTuple):
@@ -49,6 +67,7 @@ class ReportIndex:
 
     def __init__(self) -> None:
         self._reported: dict[_Source, _Reported] = {}
+        self._expired: set[_Source] = set()
 
     def load(self, bucket: ReportBucket, timelines: Iterable[EditTimeline]) -> int:
         """Read the reports of these edits, with one s3:GetObject for each report that was not read before.
@@ -56,14 +75,20 @@ class ReportIndex:
         Returns:
             The number of reports that are deleted, denied, corrupt or unreachable. None of those is cached.
         """
-        sources = {source for timeline in timelines for source in _list_sources(timeline)}
+        sources = {source for timeline in timelines for source in self._list_sources(timeline)}
         unread = group_by(sources - self._reported.keys(), lambda source: source.key)
         map_concurrently(lambda group: self._read(bucket, group), unread.values())
-        return len({(source.stack, source.key) for source in sources - self._reported.keys()})
+        missing = sources - self._reported.keys()
+        self._expired |= _select_expired(bucket, [source for source in missing if source.is_closure])
+        return len({(source.stack, source.key) for source in missing - self._expired})
 
     def is_complete(self, timeline: EditTimeline) -> bool:
         """Return whether each of an edit's reports was read."""
-        return all(source in self._reported for source in _list_sources(timeline))
+        return all(source in self._reported for source in self._list_sources(timeline))
+
+    def lacks_report(self, timeline: EditTimeline) -> bool:
+        """Return whether no scan has reported an edit, or `load` has found that its reports have expired."""
+        return bool(timeline.events[0].resource_type) and not self._list_sources(timeline)
 
     def get_physical_id(self, timeline: EditTimeline) -> str:
         """Return the id that the resource had at the time of the edit, or "" if no report has that id."""
@@ -74,19 +99,33 @@ class ReportIndex:
         for item in self._find(timeline):
             yield from (item.physical_id, item.values)
 
-    def get_write(self, event: FindingEvent) -> ChangeActor | None:
-        """Return the API call that made an event's edit, with its time and operation, from a loaded report.
+    def get_write(self, event: FindingEvent) -> Write | None:
+        """Return the API call that made an event's edit, from the event or else from a loaded report.
 
         The result is None for a closure, or if the report is not loaded or names another author than the
         event.
         """
+        if event.made_at:
+            return Write(event.made_at, event.operation)
         item = self._reported.get(_locate(event))
         if item and item.write and item.write.summary == event.actor and not event.is_closure:
-            return item.write
+            return Write(item.write.time, item.write.event)
         return None
 
     def _find(self, timeline: EditTimeline) -> Iterator[_Reported]:
-        return filter(None, map(self._reported.get, reversed(_list_sources(timeline))))
+        return filter(None, map(self._reported.get, reversed(self._list_sources(timeline))))
+
+    def _list_sources(self, timeline: EditTimeline) -> list[_Source]:
+        """List the scan reports that have the values of an edit, oldest first, except expired reports.
+
+        The list is empty if the timeline is about a failed or incomplete scan.
+        """
+        if not timeline.events[0].resource_type:
+            return []
+        events = [item for item in timeline.events if item.report_key and _locate(item) not in self._expired]
+        # A closure has the value of an earlier event, so its report is needed only if that event has expired.
+        with_value = [event for event in events if not event.is_closure]
+        return list(map(_locate, with_value or events))
 
     def _read(self, bucket: ReportBucket, sources: list[_Source]) -> None:
         report = None
@@ -95,29 +134,36 @@ class ReportIndex:
                 report = bucket.load(sources[0].key, ScanReport)
         if report is None:
             return
-        wanted = set(sources)
+        wanted = group_by(sources, lambda source: (source.stack, source.finding_id))
         for finding in report.findings:
             # A scanner can log any key, so the report must be one of the event's own stack.
-            if (source := _Source(report.stack_id, sources[0].key, finding.id)) in wanted:
+            for source in wanted.get((report.stack_id, finding.id), ()):
                 physical_id = report.get_identifiers(finding).get("physicalId", "")
                 values = format_json([*get_sides(finding).values()]).replace("\\\\", "\\")
                 write = finding.status.who if finding.status else None
                 self._reported[source] = _Reported(physical_id, values, write)
 
 
-def _list_sources(timeline: EditTimeline) -> list[_Source]:
-    """List the scan reports that have the values of an edit, oldest first.
+def _select_expired(bucket: ReportBucket, missing: list[_Source]) -> set[_Source]:
+    """Return those of the unread reports that the bucket's lifecycle rules have removed.
 
-    The list is empty if the timeline is about a failed or incomplete scan.
+    The rules give reports and events the same retention, and remove the oldest objects first. A report has
+    therefore expired only if it is from before the day on which the oldest log object was written, and its
+    stack has no report that is as old. If a listing fails, no report counts as expired.
     """
-    first = timeline.events[0]
-    if not first.resource_type:
-        return []
-    events = [event for event in timeline.events if event.report_key]
-    # A closure has the value of an earlier event, so its report is needed only if that event has expired.
-    with_value = [event for event in events if not event.is_closure]
-    return list(map(_locate, with_value or events or [first]))
+    expired: set[_Source] = set()
+    with suppress(PublishError):
+        if not missing or (oldest := next(list_log(bucket, SCAN_LOG), None)) is None:
+            return expired
+        first_day = datetime.fromtimestamp(oldest.written_at, UTC)
+        for stack, sources in group_by(missing, lambda source: source.stack).items():
+            # Below this prefix, a key starts with the time of its report, so the keys sort by age.
+            prefix = f"{REPORTS}{build_stack_path(stack)}/"
+            if older := [item for item in sources if prefix < item.key < f"{prefix}{first_day:%Y/%m/%d}"]:
+                retained = next(bucket.list_objects(prefix), None)
+                expired.update(item for item in older if retained is None or item.key < retained["Key"])
+    return expired
 
 
 def _locate(event: FindingEvent) -> _Source:
-    return _Source(event.stack_id, build_json_key(event.report_key), event.finding_id)
+    return _Source(event.stack_id, build_json_key(event.report_key), event.finding_id, event.is_closure)

@@ -82,6 +82,18 @@ class EditTimeline:
         first = self.events[0]
         return min(first.first_seen or first.occurred_at, first.occurred_at)
 
+    @property
+    def ended_at(self) -> datetime | None:
+        """When the edit was reverted, or a scan saw it end. None if it is live."""
+        closed = self.closed
+        if closed is None or not self.state.is_over:
+            return None
+        if closed.event is not EventType.ATTRIBUTED:
+            return closed.occurred_at
+        # That event has the time of a later scan, which learned who undid the edit.
+        ends = (event.occurred_at for event in self.events if event.event is EventType.ENDED)
+        return max(ends, default=closed.occurred_at)
+
     def add(self, event: FindingEvent) -> None:
         """Append the next event of one finding, and update the state."""
         self.events.append(event)
@@ -118,10 +130,12 @@ class EditTimeline:
     def _suppresses_new_value(self, event: FindingEvent) -> bool:
         """Return whether an `accepted` or `ignored` event suppresses a value that the timeline lacks.
 
-        The log has no values, so this is inferred: the severity or title differs, or the same acceptance or
-        ignore rule was logged again, which happens when it suppresses another value.
+        If the event does not say so, this is inferred: the severity or title differs, or the same acceptance
+        or ignore rule was logged again, which happens when it suppresses another value.
         """
         last = self.made
+        if last and event.is_new_value is not None:
+            return event.is_new_value
         if last is None or (last.severity, last.title) != (event.severity, event.title):
             return True
         response = (event.event, event.actor, event.reason)

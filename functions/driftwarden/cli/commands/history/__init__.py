@@ -64,6 +64,11 @@ class HistoryOptions(ScannerDataOptions, FormatOptions):
         "history --search acme-receipts": "Find every edit of a bucket, including reverted edits",
         "history --since 2026-01-01 --until 2026-03-31 --format csv": "Export a quarter, for an audit",
     },
+    exit_statuses={
+        0: "The history was printed or written.",
+        1: "An error occurred, such as a failed read. No CSV file was written.",
+        2: "The CSV file was written, but may lack an edit, because the event log has invalid lines.",
+    },
 )
 @names_argument
 @region_filter_option

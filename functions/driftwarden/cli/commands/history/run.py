@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from driftwarden.cli.commands.history import HistoryOptions
-from driftwarden.cli.exit_codes import SUCCESS
+from driftwarden.cli.exit_codes import PARTIAL, SUCCESS
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.search import HistorySearch, RowFilter
+from driftwarden.cli.lookup.search import INCOMPLETE_CSV, HistorySearch, RowFilter
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.cli.output.listing import ListingEntry, describe_location, format_entries
 from driftwarden.cli.session import create_session
@@ -21,7 +21,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.description import EventEntry, describe_events, sort_events
 from driftwarden.findings.log.event import RECENT_DAYS, FindingEvent
-from driftwarden.findings.log.period import LogReader, Period
+from driftwarden.findings.log.period import WHOLE_LOG, LogReader, Period
 from driftwarden.findings.log.recent import RecentEvents
 from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.findings.log.timelines import build_timelines
@@ -45,9 +45,12 @@ class _Log(NamedTuple):
 def run_history(options: HistoryOptions) -> int:
     """Print the selected events, oldest first, or write their edits as CSV.
 
+    Returns:
+        `PARTIAL` if the CSV file was written although the log has invalid lines, and otherwise `SUCCESS`.
+
     Raises:
         UsageError: A name is unknown, or the period ends before it starts.
-        PublishError: A log object cannot be read, or the CSV file could lack an edit.
+        PublishError: A log object cannot be read, or a report that a CSV file's search needs.
     """
     is_text = options.selected_format == "text"
     session = create_session(options, prints_document=not is_text, regions=options.regions)
@@ -67,6 +70,9 @@ def run_history(options: HistoryOptions) -> int:
         _print_text(session.out, options, log, {}, f"{summary}.")
     else:
         _print_edits(session.out, options, log, bucket, period)
+    if options.selected_format == "csv" and log.loaded.gaps:
+        session.out.warn(INCOMPLETE_CSV)
+        return PARTIAL
     return SUCCESS
 
 
@@ -81,20 +87,17 @@ def _select_period(options: HistoryOptions) -> Period:
 
 def _load_log(bucket: ReportBucket, options: HistoryOptions, period: Period) -> _Log:
     results = StoredResults(bucket)
+    days = WHOLE_LOG if options.selects_edits else period
+    # Someone may have removed the results of a deleted stack, but its events cannot be deleted.
+    known = {*results.modified, *(item.stack for item in days.list_objects(bucket))}
     try:
-        selection = StackFilter(
-            options.names, results.modified, regions=options.regions, source=options.source
-        )
+        selection = StackFilter(options.names, known, regions=options.regions, source=options.source)
     except UsageError as error:
         raise UsageError(f"{error} To find a resource, a value or who made an edit, use --search.") from None
     cached = [row for summary in load_summaries(bucket).values() for row in summary.stacks]
-    unlogged = _list_unlogged_stacks(results, cached, selection.stacks, period.first_day)
+    unlogged = _list_unlogged_stacks(results, cached, selection.stacks, days.first_day)
     reader = LogReader(bucket, unlogged, lambda stack: stack in selection.stacks)
-    if options.selects_edits:
-        cached = results.collect_rows(selection.stacks, cached, datetime.now(UTC))
-        loaded = reader.load_edits(period, {row.stack_id: row.drifted_since for row in cached})
-    else:
-        loaded = reader.load_events(period)
+    loaded = period.select_gaps(reader.load_events(days))
     if loaded.errors:
         raise PublishError(loaded.errors[0])
 
@@ -115,7 +118,7 @@ def _list_unlogged_stacks(
     """Return the stacks whose finding history may have events since `first_day` that the log lacks."""
     rows = results.select_current(cached)
     unlogged = []
-    for stack in stacks:
+    for stack in stacks & results.modified.keys():
         is_logged = stack in rows and rows[stack].is_logged
         if not is_logged and results.modified[stack].date().isoformat() >= first_day:
             unlogged.append(stack)
@@ -133,6 +136,8 @@ def _print_edits(
         matches = finder.find(rows)
         unreadable = finder.load_names(matches, matches.rows)
     if warning := finder.describe_unknown_authors(rows):
+        out.warn(warning)
+    if warning := matches.describe_unreported():
         out.warn(warning)
     searched = period.describe(bucket)
     summary = f"Found {describe_rows(matches.rows)}. Searched {searched}. Unreadable reports: {unreadable:,}."
