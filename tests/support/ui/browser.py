@@ -69,6 +69,7 @@ class Page:
         self.path = response.request.base_url.removeprefix(browser.root)
         self.status = response.status_code
         self.html = response.text
+        self.headers = response.headers
 
     @cached_property
     def document(self) -> BeautifulSoup:

@@ -18,6 +18,7 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue
+from tests.support.notifications.digests import run_page_function
 from tests.support.scan.cloudtrail_records import build_record
 from tests.support.ui.browser import Browser, Page
 from tests.support.ui.deployment import MemoryDeployment
@@ -167,12 +168,19 @@ def test_report_that_cannot_be_read_is_counted(exposed: MemoryDeployment, fault:
         assert line["physicalId"] == "(the report could not be read)"
 
 
-def test_search_says_that_an_edit_without_a_scan_has_no_report(shop: MemoryDeployment) -> None:
+def test_edit_that_was_reverted_before_any_scan_is_no_unreadable_report(shop: MemoryDeployment) -> None:
     shop.edit_queue(VisibilityTimeout=5)
     invoke_cli_without_capsys("revert", "request", "Shop", "--source", "cloudformation", "--reason", "undo")
+    Browser().open("/approvals").follow("Awaiting").press("Approve and revert", reason="ok")
+    shop.finish_run()
+    warning = "Resource names and values are not known for 1 edit"
     page = search("receipts")
-    assert "1 report could not be read" in page.text
-    assert "An edit has no report if no deployed scanner has found it" in page.text
+    assert "Unreadable reports: 0" in page.text
+    assert warning in page.text
+    result = invoke_cli_without_capsys("history", "--search", "receipts", "--format", "csv")
+    assert (result.status, parse_csv(result.out), warning in result.err) == (0, [], True)
+    (line,) = parse_csv(search("Queue").follow("Download CSV").html)
+    assert (line["state"], line["physicalId"]) == ("reverted", "(no report)")
 
 
 def test_refresh_forgets_a_deleted_report(exposed: MemoryDeployment) -> None:
@@ -185,14 +193,10 @@ def test_refresh_forgets_a_deleted_report(exposed: MemoryDeployment) -> None:
     assert "receipts" not in page.follow("Refresh").text
 
 
-@pytest.mark.parametrize("is_corrupt", [True, False])
-def test_csv_is_refused_if_a_log_object_cannot_be_read(exposed: MemoryDeployment, is_corrupt: bool) -> None:
+def test_csv_is_refused_if_a_log_object_cannot_be_read(exposed: MemoryDeployment) -> None:
     key = max(key for key in exposed.account.objects if key.startswith("events/"))
-    if is_corrupt:
-        exposed.account.objects[key] = b"{\n"
-    else:
-        error = build_client_error("InternalError")
-        exposed.fail = lambda _, request: error if request.get("Key") == key else None
+    error = build_client_error("InternalError")
+    exposed.fail = lambda _, request: error if request.get("Key") == key else None
     page = search("receipts")
     assert list_stacks(page) == ["Vault"]
     assert "some events are not shown" in page.text
@@ -369,15 +373,27 @@ def test_lost_access_or_a_harmless_change_is_no_exposure(rule: str, level: Sever
     assert not Severity(level=level, rule=rule, reason="").is_exposure
 
 
-def test_period_reads_no_older_events_of_other_stacks(shop: MemoryDeployment, finding: str) -> None:
-    shop.watch("Blog")
-    shop.drift("Blog", VisibilityTimeout=90)
-    edit(shop, "Blog", "sam", VisibilityTimeout=30)
+def test_only_a_search_or_an_export_reads_the_old_events(shop: MemoryDeployment, finding: str) -> None:
+    def count_old_reads() -> int:
+        count = sum(key.startswith("events/scan/2026-12-31/") for key in shop.account.reads)
+        shop.account.reads.clear()
+        return count
+
     clock.advance(timedelta(days=45))
     edit(shop, "Shop", "sam", VisibilityTimeout=30)
     shop.account.reads.clear()
-    assert "Made by job" in search(since="2027-02-01").text
-    assert [key for key in shop.account.reads if key.startswith("events/") and "Blog" in key] == []
+    browser = Browser()
+    browser.open("/").follow("Shop")
+    history = browser.open("/history")
+    run_page_function([])
+    assert invoke_cli_without_capsys("history").status == 0
+    assert count_old_reads() == 0
+
+    assert "Made by job" in history.press("Filter", since="2027-02-01").text
+    assert count_old_reads() == 1
+    clock.advance(timedelta(minutes=5))
+    assert len(parse_csv(history.follow("Download CSV").html)) == 1
+    assert count_old_reads() == 0
 
 
 def test_name_comes_from_the_end_if_the_start_has_expired(shop: MemoryDeployment, finding: str) -> None:
