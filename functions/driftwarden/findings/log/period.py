@@ -139,8 +139,8 @@ class LogReader:
             log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
             return
         if stored.error:
-            name = f"The record of earlier findings of {stack.name} ({build_history_key(stack)})"
-            log.add_gap(LogGap(stack, "", f"{name} {stored.error}. Events may be missing."))
+            problem = f"The record of earlier findings of {stack.name} {stored.error}."
+            log.add_gap(LogGap(stack, "", f"{problem} Events in {build_history_key(stack)} may be missing."))
         for path, body in queue_events(stored.content).pending_events.items():
             day, name = path.split("/")
             item = LogObject(SCAN_LOG, day, stack, name)

@@ -50,7 +50,7 @@ def run_history(options: HistoryOptions) -> int:
 
     Raises:
         UsageError: A name is unknown, or the period ends before it starts.
-        PublishError: A log object cannot be read, or a report that a CSV file's search needs.
+        PublishError: A log object cannot be read, or an unreadable report could hide a CSV file's match.
     """
     is_text = options.selected_format == "text"
     session = create_session(options, prints_document=not is_text, regions=options.regions)
