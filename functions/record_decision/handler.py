@@ -8,7 +8,8 @@ real execution submitted it.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, NamedTuple
 
@@ -16,6 +17,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from pydantic import Field
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.console import build_execution_url
 from driftwarden.aws.error_codes import format_aws_error, get_error_code
 from driftwarden.core.errors import (
     AlreadyDecided,
@@ -26,10 +28,12 @@ from driftwarden.core.errors import (
     UnverifiedInvocationError,
     UsageError,
 )
+from driftwarden.core.formatting.names import format_count
 from driftwarden.gate.approver_policy import select_counted_votes
 from driftwarden.gate.audit_store import AuditStore, compute_decision_hash
 from driftwarden.gate.documents import ApprovalRequest, Decision, PlanDocument, shorten_id
 from driftwarden.gate.execution_verifier import IDENTIFY_STATE, RUNNING, ExecutionInfo
+from driftwarden.gate.messages.outcome_text import DECISION_VERBS
 from driftwarden.gate.rules import (
     DecisionRequest,
     build_already_decided_error,
@@ -37,7 +41,13 @@ from driftwarden.gate.rules import (
     matches_plan,
     require_reviewed_run,
 )
-from driftwarden.gate.run_names import REFERENCE_ADVICE, PlanReference, build_execution_arn, build_run_name
+from driftwarden.gate.run_names import (
+    REFERENCE_ADVICE,
+    WAITING_ADVICE,
+    PlanReference,
+    build_execution_arn,
+    build_run_name,
+)
 from runtime.function import logger
 from runtime.gate import GateEnvironment, dispatch_step, report_rejected_invocation
 from runtime.gate_events import Actor, GateEvent, Reason, parse_input, require_format
@@ -54,8 +64,9 @@ _PlanReference = Annotated[
 _RunNumber = Annotated[int, Field(strict=True, ge=1)]
 
 _STALE_TOKEN_CODES: Final = frozenset({"TaskDoesNotExist", "TaskTimedOut", "InvalidToken"})
+_CALLER_MISTAKES: Final = (UsageError, UnknownPlan, AlreadyDecided, ApprovalExpired)
 _DECISION_USAGE: Final = (
-    'Use the input from the approval request, such as {"planId": "PLAN_ID", "decision": "approve", '
+    'To approve or reject a plan, use an input such as {"planId": "PLAN_ID", "decision": "approve", '
     '"decidedBy": "", "reason": "checked the plan"}. To request or cancel a revert, start the state machine '
     "whose name ends in -revert."
 )
@@ -98,10 +109,11 @@ def handler(event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
 def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.decide_arn)
     try:
-        execution_input = parse_input(DecisionInput, caller.input, "decision", _DECISION_USAGE)
-        request = DecisionRequest(**execution_input.model_dump(), execution=execution)
-        return _process_decision(request, caller, environment)
-    except (UsageError, UnknownPlan, AlreadyDecided, ApprovalExpired):
+        with _point_to_waiting_requests():
+            execution_input = parse_input(DecisionInput, caller.input, "decision", _DECISION_USAGE)
+            request = DecisionRequest(**execution_input.model_dump(), execution=execution)
+            return _process_decision(request, caller, environment)
+    except _CALLER_MISTAKES:
         # The failed execution tells the caller of the mistake. The alarm subtracts this metric.
         emit_deployment_metric("InvalidDecisions", environment.deployment)
         raise
@@ -109,9 +121,19 @@ def _decide(event: dict[str, Any], execution: str, environment: GateEnvironment)
 
 def _cancel(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
     caller = environment.verifier.require_running(execution, environment.revert_arn)
-    execution_input = parse_input(CancellationInput, caller.input, "cancellation", _CANCELLATION_USAGE)
-    request = DecisionRequest(**execution_input.model_dump(), decision="cancel", execution=execution)
-    return _process_decision(request, caller, environment)
+    with _point_to_waiting_requests():
+        execution_input = parse_input(CancellationInput, caller.input, "cancellation", _CANCELLATION_USAGE)
+        request = DecisionRequest(**execution_input.model_dump(), decision="cancel", execution=execution)
+        return _process_decision(request, caller, environment)
+
+
+@contextmanager
+def _point_to_waiting_requests() -> Iterator[None]:
+    """Add to a caller's mistake where the requests are, because the caller may have only the console."""
+    try:
+        yield
+    except _CALLER_MISTAKES as error:
+        raise type(error)(*error.lines, WAITING_ADVICE) from error
 
 
 def _identify(event: dict[str, Any], execution: str, environment: GateEnvironment) -> dict[str, Any]:
@@ -197,7 +219,24 @@ def _build_response(decision: Decision, run: ExecutionInfo, *, missing: int) -> 
     counts = {"resources": len(decision.resources), "removals": len(decision.removals), "missing": missing}
     response = {"planId": decision.plan_id, "decision": decision.decision, **counts}
     logger.info("Decision recorded", extra={"result": response})
-    return {**response, "revert": run.arn}
+    summary = f"{_describe_decision(decision, missing)} For the result, open {build_execution_url(run.arn)}"
+    return {"summary": summary, **response, "revert": run.arn}
+
+
+def _describe_decision(decision: Decision, missing: int) -> str:
+    """Say what has happened and what remains, because the execution succeeds before anything is reverted."""
+    plan = f"plan {shorten_id(decision.plan_id)} for stack {decision.stack}"
+    if missing:
+        return (
+            f"Your approval of {plan} is recorded, but nothing has been reverted yet. The plan needs "
+            f"{format_count(missing, 'more approval')}, and each person counts once."
+        )
+    if decision.decision == "approve":
+        return (
+            f"The {plan} is approved, but the revert has not finished. It can take some minutes, and can "
+            "still fail."
+        )
+    return f"The {plan} was {DECISION_VERBS[decision.decision].lower()}. Nothing was changed."
 
 
 def _find_latest_run(

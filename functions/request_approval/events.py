@@ -129,6 +129,11 @@ def build_outcome(
     else:
         ending = determine_run_status(decision, results, verification)
 
+    # If the stored decision and the received decision disagree, either could be a real approval.
+    may_be_approved = error is not None or decision_hash is not None
+    if decision:
+        may_be_approved = decision.decision == "approve"
+
     if error is None and ending in (RunStatus.FAILED, RunStatus.STOPPED):
         error = format_execution_error(run.error)
     return RunOutcome(
@@ -140,6 +145,7 @@ def build_outcome(
         results=results,
         verification=verification,
         error=error,
+        is_stopped_before_approval=ending is RunStatus.STOPPED and not may_be_approved,
     )
 
 

@@ -15,7 +15,7 @@ from driftwarden.gate.event_log import log_request
 from driftwarden.gate.execution_verifier import APPROVAL_STATE, STOPPED_STATUSES
 from driftwarden.gate.messages.approval import build_approval_notification, count_hidden_warnings
 from driftwarden.gate.messages.notification import build_waiting_notification
-from driftwarden.gate.messages.review import build_review
+from driftwarden.gate.messages.review import build_review, is_same_review
 from driftwarden.notifications.sinks.chat import build_request_message
 from driftwarden.notifications.sinks.sns import publish_notification, publish_to_chat
 from driftwarden.remediation.model.plan import PlanContent
@@ -75,7 +75,7 @@ def _request_approval(event: dict[str, Any], execution: str, environment: GateEn
     # that field is taken from the given review.
     review = build_review(plan, links, run.masked_values, run.review.get("editedBy"))
     # No decision is possible before the token is stored, so a false summary cannot be approved.
-    if {name: value for name, value in run.review.items() if name != "reason"} != review:
+    if not is_same_review(run.review, review):
         raise UnverifiedInvocationError(
             f"The review in the input of {execution} does not match plan {shorten_id(run.plan_id)}. No "
             f"approval was requested. Request the revert again; if this recurs, check who changed the "
@@ -151,10 +151,7 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
     if last_state := environment.verifier.get_last_state(execution):
         state_name = last_state.name
         state_input = last_state.input
-    cause = f"at {state_name}; {info.cause or 'no cause given'}"
-    if state_name == APPROVAL_STATE:
-        cause = f"Nothing was changed, because the revert had not started. It was stopped {cause}"
-    error = {"Error": info.status, "Cause": cause}
+    error = {"Error": info.status, "Cause": f"at {state_name}; {info.cause or 'no cause given'}"}
     return record_outcome(
         environment,
         info,

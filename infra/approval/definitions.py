@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from driftwarden.core import errors
+from driftwarden.gate.run_names import WAITING_ADVICE
 
 from ..shared.asl import (
     CRASH_ERRORS,
@@ -37,10 +38,12 @@ from .error_names import (
 
 EXECUTION_PAYLOAD = {"execution.$": "$$.Execution.Id"}
 """Functions receive only the execution ARN and fetch everything else from Step Functions."""
-_WRONG_MACHINE = (
-    "Do not start this state machine yourself. No action was taken. Send the same input to the one whose "
-    "name ends in -revert to request a revert, or in -decide to approve or reject a plan."
-)
+_WRONG_MACHINE: State = {
+    "Type": "Fail",
+    "Error": errors.UsageError.__name__,
+    "Cause": "Do not start this state machine yourself. No action was taken. Start the state machine whose "
+    f"name ends in -revert to request a revert, or in -decide to approve or reject a plan. {WAITING_ADVICE}",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,7 +82,8 @@ def build_revert_definition(functions: WorkflowTargets) -> dict[str, Any]:
                 "Next": "Cancelled",
             },
             **_build_notification_states(functions, {"NotifyFailed": "Failed"}),
-            **_build_succeed_states("NothingToRevert", "AlreadyOpen", "Opened", "Cancelled"),
+            "Cancelled": {"Type": "Succeed"},
+            **_build_request_endings(),
             "NothingRevertible": {"Type": "Fail", "Error": "NothingRevertible", "CausePath": "$.plan.why"},
             "NothingRecorded": {"Type": "Fail", "Error": "NothingRecorded", "CausePath": "$.plan.why"},
             **_build_failure_states("$.error.Cause"),
@@ -106,7 +110,7 @@ def build_run_definition(
         "States": {
             # This only explains a mistake. Each function verifies that `revert` really started the run.
             "HasRequest": build_choice("$.request", {"IsPresent": True}, "ScheduleReminder", "WrongMachine"),
-            "WrongMachine": {"Type": "Fail", "Error": errors.UsageError.__name__, "Cause": _WRONG_MACHINE},
+            "WrongMachine": _WRONG_MACHINE,
             "ScheduleReminder": _build_reminder_task(functions),
             **approval_states,
             **_build_execution_states(functions),
@@ -151,10 +155,15 @@ def build_decide_definition(functions: WorkflowTargets) -> dict[str, Any]:
 
 def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int) -> dict[str, Any]:
     """Build the state machine that sends a reminder after three quarters of the approval timeout."""
+    follow = "Follow it in the execution with the same name, in the state machine whose name ends in -run."
+    reminded = f"The approvers were reminded, because the request still needed approval. {follow}"
+    not_needed = f"No reminder was sent, because the request no longer waited for approval. {follow}"
     return {
         "Comment": "Started by each run of a plan.",
-        "StartAt": "Wait",
+        "StartAt": "HasRun",
         "States": {
+            "HasRun": build_choice("$.execution", {"IsPresent": True}, "Wait", "WrongMachine"),
+            "WrongMachine": _WRONG_MACHINE,
             "Wait": {"Type": "Wait", "Seconds": approval_seconds * 3 // 4, "Next": "Remind"},
             "Remind": {
                 **build_invoke_task(
@@ -163,8 +172,11 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
                     ("reminded",),
                 ),
                 "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=5)],
-                "End": True,
+                "Next": "CheckReminder",
             },
+            "CheckReminder": build_choice("$.reminded", {"BooleanEquals": True}, "Reminded", "NotNeeded"),
+            "Reminded": _build_end_state({"summary": reminded}),
+            "NotNeeded": _build_end_state({"summary": not_needed}),
         },
     }
 
@@ -229,16 +241,44 @@ def _build_planning_states(functions: WorkflowTargets) -> dict[str, State]:
                 build_catcher(EXECUTION_EXISTS_ERRORS, "AlreadyOpen", "$.startError"),
                 build_catcher(["States.ALL"], "NotifyFailed"),
             ],
-            "Next": "Opened",
+            "Next": "SentForApproval",
         },
     }
 
 
-def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
+def _build_request_endings() -> dict[str, State]:
+    """Build the states in which a request succeeds. None has reverted anything, so each output says that.
+
+    The CLI reads `plan` from the output.
+    """
+    run = "the execution {} of the state machine whose name ends in -run"
+    sent = (
+        f"Nothing has been reverted yet. The plan needs approval, and waits as {run}. The input of that "
+        "execution has the plan and says how to decide, and its output will have the result."
+    )
+    already_open = (
+        "No new request was opened, because an earlier request for the same plan has not ended. It may still "
+        f"need approval. Follow it in {run}."
+    )
+    nothing = (
+        "Nothing was changed, and no approval is needed. A new scan found nothing to revert in what you "
+        "requested. It leaves out drift that is accepted or ignored."
+    )
     return {
-        **functions.build_step(
-            functions.decide, step, ("planId", "decision", "resources", "removals", "missing", "revert")
+        "SentForApproval": _build_end_state(
+            {"summary.$": f"States.Format('{sent}', $.plan.name)", "run.$": "$.run", "plan.$": "$.plan"}
         ),
+        "AlreadyOpen": _build_end_state(
+            {"summary.$": f"States.Format('{already_open}', $.plan.name)", "plan.$": "$.plan"}
+        ),
+        "NothingToRevert": _build_end_state({"summary": nothing, "plan.$": "$.plan"}),
+    }
+
+
+def _build_decision_task(functions: WorkflowTargets, step: str) -> State:
+    result_keys = ("summary", "planId", "decision", "resources", "removals", "missing", "revert")
+    return {
+        **functions.build_step(functions.decide, step, result_keys),
         "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=2, attempts=5)],
     }
 
@@ -368,14 +408,14 @@ def _build_notification_states(functions: WorkflowTargets, transitions: dict[str
     return {name: {**task, "Next": next_state} for name, next_state in transitions.items()}
 
 
-def _build_succeed_states(*names: str) -> dict[str, State]:
-    return {name: {"Type": "Succeed"} for name in names}
+def _build_end_state(output: State) -> State:
+    return {"Type": "Pass", "Parameters": output, "End": True}
 
 
 def _build_outcome_states(*names: str) -> dict[str, State]:
     """End a run with only its outcome. Approvers may read the output, but cannot see the last state."""
     output = {"ending.$": "$.notification.ending", "summary.$": "$.notification.cause"}
-    return {name: {"Type": "Pass", "Parameters": output, "End": True} for name in names}
+    return {name: _build_end_state(output) for name in names}
 
 
 def _build_failure_states(cause_path: str) -> dict[str, State]:

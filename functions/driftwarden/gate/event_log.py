@@ -8,25 +8,19 @@ from functools import partial
 from typing import Final
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.core.property_paths import overlaps
 from driftwarden.findings.log.event import (
     ALREADY_RESTORED,
     SELF_REPORTED,
+    STOPPED_BEFORE_APPROVAL,
     EventType,
     FindingEvent,
     format_event,
 )
 from driftwarden.findings.log.objects import list_log, write_events
-from driftwarden.gate.documents import (
-    ApprovalRequest,
-    ResourceRevertResult,
-    RunOutcome,
-    RunStatus,
-    VerificationStatus,
-)
+from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.gate.keys import build_outcome_key, build_run_id
+from driftwarden.gate.verification import is_restored
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.storage.keys import GATE_LOG
@@ -91,34 +85,22 @@ def _describe_decision(outcome: RunOutcome) -> dict[str, str]:
 def _describe_ending(outcome: RunOutcome, logical_id: str, path: str) -> dict[str, str]:
     if outcome.ending in (RunStatus.REJECTED, RunStatus.CANCELLED, RunStatus.EXPIRED):
         return _describe_decision(outcome) | {"event": outcome.ending}
+    if outcome.is_stopped_before_approval:
+        # An installed CLI would call a line with a new event type invalid.
+        return {"event": EventType.EXPIRED, "reason": STOPPED_BEFORE_APPROVAL}
 
     # Error messages can quote property values, so only the outcome document has them.
     requester = _format_actor(outcome.requester, outcome.requested_by)
     result = next((result for result in outcome.results if result.logical_id == logical_id), None)
     if result is None:
         return {"event": EventType.FAILED, "actor": requester, "reason": outcome.ending}
-    is_confirmed = _is_restored(result, path, outcome)
+    is_confirmed = is_restored(result, path, outcome)
     if not (is_confirmed or result.status.is_applied):
         return {"event": EventType.FAILED, "actor": requester, "reason": result.status}
     if not result.has_sent(path):
         return {"event": EventType.EXPIRED, "reason": ALREADY_RESTORED}
     reason = "" if is_confirmed else RevertStatus.UNCONFIRMED
     return {"event": EventType.REVERTED, "actor": requester, "reason": reason}
-
-
-def _is_restored(result: ResourceRevertResult, path: str, outcome: RunOutcome) -> bool:
-    """Return whether both the executor and the rescan saw an approved path of a resource restored."""
-    name = result.logical_id
-    if result.status is RevertStatus.REVERTED:
-        return any(
-            entry.logical_id == name and entry.proof is VerificationStatus.IN_SYNC
-            for entry in outcome.verified_resources
-        )
-    if not result.is_partial or outcome.verification is None or name in outcome.not_compared:
-        return False
-    differing: list[str] = [change.path for change in result.remaining]
-    differing += [entry.path for entry in outcome.still_drifted if entry.logical_id == name]
-    return not overlaps(parse_path(path), list(map(parse_path, differing)))
 
 
 def _format_actor(verified: str | None, reported: str | None) -> str:

@@ -185,7 +185,8 @@ class ExecutionVerifier:
         if run.name != plan.get("name") or run.input != _build_expected_input(open_input, plan, parent.arn):
             raise UnverifiedInvocationError(
                 f"{run.arn} was not started by {parent.arn} as its input claims. No action was taken. "
-                "To request a revert, start the revert state machine with findings and reason."
+                "To request a revert, start the revert state machine with findings and reason. To approve or "
+                "reject a plan, start the state machine whose name ends in -decide."
             )
 
     def _list_entered_states(self, execution: str) -> list[EnteredState]:

@@ -162,8 +162,11 @@ def build_already_decided_error(existing: Decision, *, delivered_now: bool = Fal
     delivery_note = ""
     if delivered_now:
         delivery_note = " It had not reached the waiting run and has now been delivered."
+    advice = "To decide differently, request the revert again."
+    if existing.decision == "approve":
+        advice = "If the revert is still running, only an administrator can stop it."
     return AlreadyDecided(
         f"Plan {shorten_id(existing.plan_id)} was already decided: {existing.decision}{actor} at "
         f"{format_time(existing.decided_at)} ({existing.execution}). That decision stands.{delivery_note} "
-        "To decide differently, request the revert again."
+        f"{advice}"
     )

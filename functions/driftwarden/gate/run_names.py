@@ -18,6 +18,10 @@ REFERENCE_ADVICE: Final = (
     f"Give the name of the waiting execution, or at least the first {SHORT_ID_LENGTH} characters of the plan "
     "id. The approval request and `driftwarden revert list` show the plan id"
 )
+WAITING_ADVICE: Final = (
+    "In the Step Functions console, each waiting request is a running execution of the state machine whose "
+    "name ends in -run. Its input has the plan, and the decisions to paste."
+)
 
 _MAX_NAME_LENGTH: Final = 80
 _ID_LENGTH_IN_NAME: Final = 32

@@ -47,7 +47,7 @@ class ScriptedFunctions:
 
     def __init__(self, interpreter: Interpreter) -> None:
         self.interpreter = interpreter
-        counts = {"resources": 2, "removals": 0, "missing": 0}
+        counts = {"summary": "Recorded.", "resources": 2, "removals": 0, "missing": 0}
         self.responses: dict[str, list[Any]] = {
             "plan": [PLANNED],
             "verify": [{"inSync": 2}],
@@ -94,8 +94,11 @@ class TestRequests:
     def test_plan_starts_run_execution(self, script: ScriptedFunctions) -> None:
         script.decision = ""
         ended, states = script.request()
-        assert (ended["status"], states[-1]) == ("SUCCEEDED", "Opened")
-        run = json.loads(ended["output"])["run"]["ExecutionArn"]
+        assert (ended["status"], states[-1]) == ("SUCCEEDED", "SentForApproval")
+        output = json.loads(ended["output"])
+        assert output["summary"].startswith("Nothing has been reverted yet. The plan needs approval")
+        assert (PLANNED["name"] in output["summary"], output["plan"]) == (True, PLANNED)
+        run = output["run"]["ExecutionArn"]
         assert run == f"{build_machine_arn('run').replace('stateMachine', 'execution')}:{PLANNED['name']}"
         payload = json.loads(script.interpreter.client.describe_execution(executionArn=run)["input"])
         assert payload["request"] == ended["executionArn"]
@@ -108,8 +111,17 @@ class TestRequests:
     def test_a_plan_that_is_open_is_not_opened_again(self, script: ScriptedFunctions) -> None:
         script.decision = ""
         script.request()
-        _, states = script.request()
+        ended, states = script.request()
         assert states[-1] == "AlreadyOpen"
+        output = json.loads(ended["output"])
+        assert output["summary"].startswith("No new request was opened")
+        assert (PLANNED["name"] in output["summary"], output["plan"]) == (True, PLANNED)
+
+    def test_request_without_drift_says_that_nothing_changed(self, script: ScriptedFunctions) -> None:
+        script.responses["plan"] = [plan := {**PLANNED, "outcome": "nothingToRevert"}]
+        output = json.loads(script.request()[0]["output"])
+        assert output["summary"].startswith("Nothing was changed, and no approval is needed.")
+        assert output["plan"] == plan
 
     @pytest.mark.parametrize(
         "error",
@@ -147,6 +159,7 @@ class TestRequests:
     def test_cancellation_invokes_recorder(self, script: ScriptedFunctions) -> None:
         ended, _ = script.request(cancel="p" * 64, reason="not needed")
         assert (ended["status"], script.interpreter.calls) == ("SUCCEEDED", ["cancel"])
+        assert json.loads(ended["output"])["summary"] == "Recorded."
 
 
 class TestRuns:
@@ -158,12 +171,14 @@ class TestRuns:
             {"Comment": "Insert your JSON here"},
         ],
     )
+    @pytest.mark.parametrize("machine", ["run", "remind"])
     def test_input_for_another_machine_fails_at_once_with_advice(
-        self, script: ScriptedFunctions, given: dict[str, Any]
+        self, script: ScriptedFunctions, machine: str, given: dict[str, Any]
     ) -> None:
-        ended = script.interpreter.wait_for_end(script.interpreter.start("run", given))
+        ended = script.interpreter.wait_for_end(script.interpreter.start(machine, given))
         assert (ended["status"], ended["error"], script.interpreter.calls) == ("FAILED", "UsageError", [])
         assert "ends in -revert to request a revert, or in -decide" in ended["cause"]
+        assert "each waiting request is a running execution" in ended["cause"]
 
     @pytest.mark.parametrize(
         ("response", "previous_state", "last", "status"),
@@ -260,6 +275,15 @@ class TestRuns:
         _, states = script.run()
         assert states[-2:] == ["NotifyExpired", "Expired"]
         script.interpreter.wait_until(lambda: "remind" in script.interpreter.calls)
+
+    @pytest.mark.parametrize(("reminded", "text"), [(True, "were reminded"), (False, "No reminder was sent")])
+    def test_reminder_says_whether_it_was_sent(
+        self, harness: ScannerHarness, monkeypatch: pytest.MonkeyPatch, reminded: bool, text: str
+    ) -> None:
+        script = ScriptedFunctions(Interpreter(monkeypatch, approval_seconds=1))
+        script.responses["remind"] = [{"reminded": reminded}]
+        ended = script.interpreter.wait_for_end(script.interpreter.start("remind", {"execution": "run"}))
+        assert text in json.loads(ended["output"])["summary"]
 
 
 class TestFourEyes:

@@ -202,7 +202,7 @@ def test_stored_approval_needs_its_execution(changes: dict[str, Any], is_submitt
 
 
 def test_run_that_its_parent_opened_is_accepted() -> None:
-    stub_verifier({"Open": OPEN_INPUT, "Opened": {}}).verify_parent(RUN_INFO)
+    stub_verifier({"Open": OPEN_INPUT, "SentForApproval": {}}).verify_parent(RUN_INFO)
 
 
 @table(

@@ -36,7 +36,7 @@ def test_hashes_of_masked_values_reach_the_executor(key: str) -> None:
 @table(
     "entry, advice",
     {
-        "complete": (make_step(), "with your own reason."),
+        "complete": (make_step(), "the page that shows this plan."),
         "changes omitted": (make_step(details=["x" * 8000]), "read fullPlan first."),
         "warnings omitted": (make_resource("Orders", warnings=["x" * 8000]), "use the complete plan id."),
     },
