@@ -151,7 +151,10 @@ def _notify_stopped(_: dict[str, Any], execution: str, environment: GateEnvironm
     if last_state := environment.verifier.get_last_state(execution):
         state_name = last_state.name
         state_input = last_state.input
-    error = {"Error": info.status, "Cause": f"at {state_name}; {info.cause or 'no cause given'}"}
+    cause = f"at {state_name}; {info.cause or 'no cause given'}"
+    if state_name == APPROVAL_STATE:
+        cause = f"Nothing was changed, because the revert had not started. It was stopped {cause}"
+    error = {"Error": info.status, "Cause": cause}
     return record_outcome(
         environment,
         info,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import UTC, datetime
 from typing import Any
 
@@ -11,6 +12,7 @@ import pytest
 import request_approval.handler
 from driftwarden.core.errors import DriftwardenError
 from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.gate.actions import get_last_email
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.gate.step_functions import RUN
 
@@ -70,6 +72,25 @@ def test_rejected_request_is_no_longer_open(gate: GateHarness, plan: Any) -> Non
     gate.notify(plan, "rejected", at=datetime.now(UTC))
     assert [item["event"] for item in list_events()] == ["opened", "requested", "rejected"]
     assert not has_open_request()
+
+
+def test_request_that_was_stopped_before_its_approval_has_not_failed(gate: GateHarness, plan: Any) -> None:
+    gate.stop(plan, stopDate=datetime.now(UTC))
+    email = get_last_email(gate)[1]
+    assert email.startswith("The request was stopped before it was approved.")
+    assert "Check the resources" not in email
+    history = " ".join(invoke_cli_without_capsys("history").out.split())
+    assert "the request was stopped before it was approved, so nothing was written" in history
+    assert "failed" not in history + invoke_cli_without_capsys("status").out
+    assert not has_open_request()
+
+
+def test_request_that_was_stopped_after_its_approval_may_have_written(gate: GateHarness, plan: Any) -> None:
+    gate.decide(plan)
+    gate.stop(plan, stopDate=datetime.now(UTC))
+    assert "Check the resources" in get_last_email(gate)[1]
+    history = " ".join(invoke_cli_without_capsys("history").out.split())
+    assert re.search("failed .* may already have changed the resource", history)
 
 
 def test_status_does_not_show_an_earlier_request_with_the_same_edit_made_again(

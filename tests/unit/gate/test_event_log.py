@@ -16,6 +16,7 @@ from tests.support.gate.builders import (
     make_request,
     make_result,
     make_step,
+    make_verification,
 )
 from tests.support.gate.plans import NOW
 from tests.support.reports.memory_bucket import MemoryBucket
@@ -42,7 +43,10 @@ APPROVED = ("approved", BOB, "fine")
         ),
         "no rescan": ({"verification": None}, [APPROVED, ("reverted", ANN, "appliedNotConfirmed")]),
         "another change of the resource failed": (
-            {"results": [make_result("failed", is_partial=True, remaining=[{"path": "Other"}])]},
+            {
+                "results": [make_result("failed", is_partial=True, remaining=[{"path": "Other"}])],
+                "verification": make_verification("drifted", restored_paths=["DelaySeconds"]),
+            },
             [APPROVED, ("reverted", ANN, "")],
         ),
         "this change of the resource failed": (

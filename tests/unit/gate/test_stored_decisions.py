@@ -72,7 +72,9 @@ def test_stored_approval_must_list_the_whole_plan(
 
 def test_late_decision_is_told_who_decided(decision: Decision) -> None:
     stands = f"at 2025-01-31 08:15 UTC ({EXECUTION}). That decision stands."
-    assert f"approve by bob {stands} To decide differently" in str(build_already_decided_error(decision))
+    assert f"approve by bob {stands} If the revert is still" in str(build_already_decided_error(decision))
+    rejection = decision.model_copy(update={"decision": "reject"})
+    assert f"reject by bob {stands} To decide differently" in str(build_already_decided_error(rejection))
     anonymous = decision.model_copy(update={"decided_by": None})
     delivered = str(build_already_decided_error(anonymous, delivered_now=True))
     assert f"approve {stands} It had not reached the waiting run" in delivered

@@ -56,6 +56,7 @@ class Recorder:
             "store_decision": self.store,
             "resume_execution": self.resume,
             "build_already_decided_error": lambda *_, **__: AlreadyDecided("Decided."),
+            "build_execution_url": str,
             "logger": Mock(),
         }
         for name, value in replacements.items():

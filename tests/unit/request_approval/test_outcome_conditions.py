@@ -11,12 +11,20 @@ from driftwarden.gate.documents import RunStatus
 from driftwarden.remediation.model.status import RevertStatus
 from request_approval import events, outcomes
 from request_approval.events import EXECUTED, PartialRunInput, build_outcome, format_execution_error
+from tests.support.gate.builders import (
+    make_drift,
+    make_outcome,
+    make_plan,
+    make_result,
+    make_step,
+    make_verification,
+)
 from tests.support.tables import table
 
 SKIPPED = Mock(status=RevertStatus.CHANGED, is_partial=False, logical_id="Queue")
 PARTLY_WRITTEN = Mock(status=RevertStatus.CHANGED, is_partial=True, logical_id="Queue")
 REVERTED = Mock(status=RevertStatus.REVERTED, is_partial=False, logical_id="Queue")
-OPEN = Mock(logical_id="Queue", path="Policy")
+OPEN = Mock(logical_id="Orders", path="Policy")
 RUN = {
     "stack": "Shop",
     "region": "us-east-1",
@@ -46,65 +54,113 @@ def test_run_expires_with_its_findings(fields: Any, have_ended: bool, is_expired
     assert (outcomes.apply_expiry(outcome, environment) is not outcome) is is_expired
 
 
+def record(monkeypatch: pytest.MonkeyPatch, plan: Any, open_findings: Any, **fields: Any) -> set[Any]:
+    """Return the findings that an outcome closes."""
+    marked: set[Any] = set()
+    stored = Mock(content=Mock(open_findings=open_findings, scanner=""), update=lambda change: change(None))
+    monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
+    monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.update(paths))
+    outcomes.record_reverted_findings(plan, make_outcome(**fields), Mock())
+    return marked
+
+
+def make_partial(*remaining: str, status: str = "failed", **fields: Any) -> list[Any]:
+    return [make_result(status, is_partial=True, remaining=[{"path": path} for path in remaining], **fields)]
+
+
+def make_rescan(**fields: Any) -> Any:
+    """Return a rescan that read the planned `Policy`, and found other drift."""
+    return make_verification("drifted", restored_paths=["Policy"], **fields)
+
+
+PARTIAL = {"results": make_partial("Tags"), "verification": make_rescan()}
+
+
 @table(
-    "fields, in_sync, open_findings, is_marked",
+    "fields, open_findings, is_marked",
     {
-        "verified": ({}, {"Queue"}, [OPEN], True),
-        "not verified": ({}, set(), [OPEN], False),
-        "not reverted": ({"results": [SKIPPED]}, {"Queue"}, [OPEN], False),
-        "no plan": ({"plan_id": None}, {"Queue"}, [OPEN], False),
-        "nothing is open": ({}, {"Queue"}, [], False),
+        "verified": ({}, [OPEN], True),
+        "not verified": ({"verification": make_verification("unknown")}, [OPEN], False),
+        "not reverted": ({"results": [make_result("changedSincePlanned")]}, [OPEN], False),
+        "nothing is open": ({}, [], False),
+        "another write failed": (PARTIAL, [OPEN], True),
+        "another value was edited again": ({"verification": make_rescan()}, [OPEN], True),
+        "this write failed": (PARTIAL | {"results": make_partial("Policy")}, [OPEN], False),
+        "the executor could not read": (PARTIAL | {"results": [make_result("failed")]}, [OPEN], False),
+        "someone else restored it": (PARTIAL | {"results": make_partial("Tags", sent=[])}, [OPEN], False),
+        "no rescan": (PARTIAL | {"verification": None}, [OPEN], False),
+        "not compared": (PARTIAL | {"verification": make_rescan(not_compared=["Orders"])}, [OPEN], False),
+        "still drifted": (
+            PARTIAL | {"verification": make_rescan(still_drifted=[make_drift()])},
+            [OPEN],
+            False,
+        ),
+        "the rescan read the old value": (
+            {
+                "results": make_partial("Tags", status="appliedNotConfirmed"),
+                "verification": make_verification("drifted", stale_paths=["Policy", "Tags"]),
+            },
+            [OPEN],
+            False,
+        ),
     },
 )
 def test_only_verified_reverts_close_findings(
-    monkeypatch: pytest.MonkeyPatch, fields: Any, in_sync: set[str], open_findings: Any, is_marked: bool
+    monkeypatch: pytest.MonkeyPatch, fields: Any, open_findings: Any, is_marked: bool
 ) -> None:
-    marked: list[Any] = []
-    stored = Mock(content=Mock(open_findings=open_findings, scanner=""), update=lambda change: change(None))
-    monkeypatch.setattr(outcomes, "list_in_sync", lambda _: in_sync)
-    monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
-    monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.append(paths))
-    environment = Mock()
-    items = [(name, Mock(path="Policy", dependents=())) for name in ("Queue", "Other")]
-    environment.audit_store.get_plan.return_value.plan.list_items.return_value = items
-
-    outcomes.record_reverted_findings(
-        Mock(ended_at="2026-01-01T00:00:00Z", still_drifted=[], **{"results": [REVERTED], **fields}),
-        environment,
-    )
-
-    assert marked == [{("Queue", "Policy")}] * is_marked
+    plan = make_plan(make_step(path="Policy"), make_step("Other", path="Policy"))
+    assert list(record(monkeypatch, plan, open_findings, **fields)) == [("Orders", "Policy")] * is_marked
 
 
 @table(
-    "logical_id, path, is_still_drifted, is_marked",
+    "logical_id, path, fields, is_marked",
     {
-        "restored": ("Queue", "Mode", False, True),
-        "a field is restored": ("Queue", "Mode.Size", False, True),
-        "overwritten with another value": ("Queue", "Mode", True, False),
-        "another property": ("Queue", "Model", False, False),
-        "another resource": ("Other", "Mode", False, False),
+        "restored": ("Orders", "Mode", {}, True),
+        "a field is restored": ("Orders", "Mode.Size", {}, True),
+        "overwritten with another value": (
+            "Orders",
+            "Mode",
+            {
+                "verification": make_verification(
+                    still_drifted=[make_drift().model_copy(update={"path": "Mode"})]
+                )
+            },
+            False,
+        ),
+        "its write failed": ("Orders", "Mode", PARTIAL | {"results": make_partial("Mode")}, False),
+        "another property": ("Orders", "Model", {}, False),
+        "another resource": ("Other", "Mode", {}, False),
     },
 )
 def test_dependent_change_closes_the_finding_that_it_restored(
-    monkeypatch: pytest.MonkeyPatch, logical_id: str, path: str, is_still_drifted: bool, is_marked: bool
+    monkeypatch: pytest.MonkeyPatch, logical_id: str, path: str, fields: Any, is_marked: bool
 ) -> None:
-    marked: set[Any] = set()
-    finding = Mock(logical_id=logical_id, path=path)
-    stored = Mock(content=Mock(open_findings=[finding], scanner=""), update=lambda change: change(None))
-    monkeypatch.setattr(outcomes, "list_in_sync", lambda _: {"Queue"})
-    monkeypatch.setattr(outcomes, "load_history", lambda *_: stored)
-    monkeypatch.setattr(outcomes, "mark_reverted", lambda _, paths, __: marked.update(paths))
-    environment = Mock()
-    item = Mock(path="Policy", dependents=[Mock(path="Mode")])
-    environment.audit_store.get_plan.return_value.plan.list_items.return_value = [("Queue", item)]
-    remaining = [finding] * is_still_drifted
-
-    outcomes.record_reverted_findings(
-        Mock(ended_at="2026-01-01T00:00:00Z", results=[REVERTED], still_drifted=remaining), environment
-    )
-
+    plan = Mock(list_items=lambda: [("Orders", Mock(path="Policy", dependents=[Mock(path="Mode")]))])
+    marked = record(monkeypatch, plan, [Mock(logical_id=logical_id, path=path)], **fields)
     assert ((logical_id, path) in marked) is is_marked
+
+
+@table(
+    "status, stored, received, is_harmless",
+    {
+        "waiting": ("stopped", None, None, True),
+        "rejected": ("stopped", "reject", "digest", True),
+        "approved": ("stopped", "approve", "digest", False),
+        "the history lacks the approval": ("stopped", "approve", None, False),
+        "the approval was deleted": ("stopped", None, "digest", False),
+        "the approval was replaced": ("stopped", "reject", "other", False),
+        "not stopped": ("failed", None, None, False),
+    },
+)
+def test_stop_is_harmless_only_without_any_sign_of_an_approval(
+    monkeypatch: pytest.MonkeyPatch, status: str, stored: str | None, received: str | None, is_harmless: bool
+) -> None:
+    monkeypatch.setattr(events, "RunOutcome", Mock)
+    monkeypatch.setattr(events, "compute_decision_hash", lambda _: "digest")
+    decision = Mock(decision=stored) if stored else None
+    store = Mock(get_decision=lambda *_: decision, get_verification=lambda *_: None, get_results=lambda _: {})
+    outcome = build_outcome(PartialRunInput.model_validate(RUN), status, received, store)
+    assert outcome.is_stopped_before_approval is is_harmless
 
 
 @table(
