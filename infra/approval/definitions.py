@@ -171,10 +171,13 @@ def build_remind_definition(functions: WorkflowTargets, *, approval_seconds: int
                     {"step": "remind", "execution.$": "$.execution"},
                     ("reminded",),
                 ),
+                "ResultPath": "$.reminder",
                 "Retry": [build_retrier([*TRANSIENT_ERRORS, *RUNTIME_ERRORS], seconds=5, attempts=5)],
                 "Next": "CheckReminder",
             },
-            "CheckReminder": build_choice("$.reminded", {"BooleanEquals": True}, "Reminded", "NotNeeded"),
+            "CheckReminder": build_choice(
+                "$.reminder.reminded", {"BooleanEquals": True}, "Reminded", "NotNeeded"
+            ),
             "Reminded": _build_end_state({"summary": reminded}),
             "NotNeeded": _build_end_state({"summary": not_needed}),
         },

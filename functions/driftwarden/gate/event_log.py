@@ -20,7 +20,6 @@ from driftwarden.findings.log.event import (
 from driftwarden.findings.log.objects import list_log, write_events
 from driftwarden.gate.documents import ApprovalRequest, RunOutcome, RunStatus
 from driftwarden.gate.keys import build_outcome_key, build_run_id
-from driftwarden.gate.verification import is_restored
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.storage.keys import GATE_LOG
@@ -94,7 +93,7 @@ def _describe_ending(outcome: RunOutcome, logical_id: str, path: str) -> dict[st
     result = next((result for result in outcome.results if result.logical_id == logical_id), None)
     if result is None:
         return {"event": EventType.FAILED, "actor": requester, "reason": outcome.ending}
-    is_confirmed = is_restored(result, path, outcome)
+    is_confirmed = outcome.is_restored(result, path)
     if not (is_confirmed or result.status.is_applied):
         return {"event": EventType.FAILED, "actor": requester, "reason": result.status}
     if not result.has_sent(path):

@@ -438,7 +438,8 @@ class TestStateMachines:
         states = DEFINITIONS[name]["States"]
         kept = {state.get("ResultPath") for state in states.values() if state["Type"] == "Task"}
         choices = {c["Variable"] for s in states.values() for c in s.get("Choices", [])}
-        choices -= {"$.cancel", "$.request"}  # The function that follows verifies the whole input.
+        # The function that follows verifies the whole input.
+        choices -= {"$.cancel", "$.request", "$.execution"}
         assert {choice.rpartition(".")[0] for choice in choices} <= kept
 
     @pytest.mark.parametrize("name", list(DEFINITIONS))

@@ -192,6 +192,15 @@ def test_outcome_is_shown_in_words(code: str) -> None:
     )
 
 
+def test_request_that_was_stopped_before_its_approval_is_not_shown_as_failed() -> None:
+    bucket = MemoryBucket()
+    add_event(bucket, "opened", 2)
+    add_event(bucket, "expired", 1, plan_id="a", reason="stoppedBeforeApproval")
+    (row,) = list_rows(render_history(bucket))
+    assert re.search(r"revert stopped \S+ \S+ UTC the request was stopped before it was approved", row)
+    assert "failed" not in row
+
+
 @table(
     "event, fields, link",
     {
