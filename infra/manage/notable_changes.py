@@ -60,7 +60,7 @@ def _count_boundaries(templates: list[Template]) -> Counter[str]:
 
 def _compare_reverts(before: list[Template], after: list[Template]) -> Iterator[str]:
     if _has_settings_layer(before) or _has_settings_layer(after):
-        if _list_gate_settings(after) not in ([], _list_gate_settings(before)):
+        if (settings := _read_gate_settings(after)) and settings != _read_gate_settings(before):
             yield (
                 "Reverts may be turned on for more stacks. Their settings change, and are too large for the "
                 "template to show them. Check where the configuration file has `revert = true`."
@@ -93,10 +93,13 @@ def _has_settings_layer(templates: list[Template]) -> bool:
     return any(logical_id.startswith("Scan") and "Settings" in logical_id for logical_id, _ in layers)
 
 
-def _list_gate_settings(templates: list[Template]) -> list[object]:
-    layers = list_resources(templates, "AWS::Lambda::LayerVersion")
-    in_layers = [layer for layer in layers if layer[0].startswith("Gate")]
-    return sorted([*list_variables(templates, "REVERTIBLE_STACKS"), *in_layers], key=lambda item: item[0])
+def _read_gate_settings(templates: list[Template]) -> dict[str, object]:
+    """Return the gate's settings of the stacks, or the layers that have them, by logical id."""
+    settings: dict[str, object] = dict(list_variables(templates, "REVERTIBLE_STACKS"))
+    for logical_id, layer in list_resources(templates, "AWS::Lambda::LayerVersion"):
+        if logical_id.startswith("Gate"):
+            settings[logical_id] = layer
+    return settings
 
 
 def _has_hub_reverts(templates: list[Template]) -> bool:
