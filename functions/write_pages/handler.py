@@ -11,16 +11,22 @@ from typing import TYPE_CHECKING, Any, Final
 from pydantic import Field, Json
 
 from driftwarden.core.errors import PublishError
+from driftwarden.core.formatting.names import format_count
 from driftwarden.core.json_model import JsonModel
+from driftwarden.findings.log.event import RECENT_DAYS
 from driftwarden.findings.log.recent import EventCache, RecentEvents, list_recent_objects, load_recent_events
+from driftwarden.findings.log.report_index import ReportIndex
+from driftwarden.findings.log.timelines import EditTimeline
 from driftwarden.pages.history import render_history_page
 from driftwarden.pages.missing import describe_page_error, render_missing_page
+from driftwarden.pages.parts import TextList
 from driftwarden.pages.status import render_status_page
 from driftwarden.status.loader import StatusScope
 from driftwarden.storage.keys import (
     EVENT_CACHE_KEY,
     FLEETS,
     HISTORY_PAGE_KEY,
+    START_PAGE_KEY,
     STATUS_PAGE_KEY,
     parse_stack_paths,
 )
@@ -36,6 +42,10 @@ if TYPE_CHECKING:
 _MAX_AGE: Final = timedelta(hours=1)
 """The status page also shows what has no event, such as the time of a scan, or that it is overdue."""
 _DEFAULT_INTERVAL_MINUTES: Final = 60
+_MAX_REPORTS: Final = 300
+"""Read for the names on the history page, each time it is written. The limit bounds the cost of S3."""
+_MAX_REPORT_SECONDS: Final = 15
+_HTML: Final = "text/html; charset=utf-8"
 
 
 class PageSettings(JsonModel):
@@ -45,16 +55,26 @@ class PageSettings(JsonModel):
         stacks: The `build_stack_path` of each listed stack.
         fleets: The name of each fleet.
         interval_minutes: The longest time between two runs of a fleet, by its name.
+        filters: The stacks that a fleet selects, in words, by its name.
     """
 
     stacks: frozenset[str]
     fleets: list[str]
     interval_minutes: dict[str, int] = Field(default={})
+    filters: dict[str, str] = Field(default={})
 
     @property
     def scope(self) -> StatusScope:
         fleets = {name: self.interval_minutes.get(name, _DEFAULT_INTERVAL_MINUTES) for name in self.fleets}
         return StatusScope(frozenset(parse_stack_paths(self.stacks)), fleets)
+
+    def describe_scope(self) -> Iterator[TextList]:
+        """Yield the listed stacks, and then each fleet with its filters."""
+        names = [f"{stack.description}, with any nested stacks" for stack in sorted(self.scope.stacks)]
+        yield TextList(format_count(len(names), "listed stack"), names)
+        for name in self.fleets:
+            stacks = self.filters.get(name, "the stacks that its settings select")
+            yield TextList(f"the fleet {name}", [f"It discovers {stacks}."])
 
 
 class PageEnvironment(FunctionEnvironment):
@@ -66,20 +86,20 @@ class PageEnvironment(FunctionEnvironment):
 
 
 @logger.inject_lambda_context(clear_state=True)
-def handler(_event: dict[str, Any], _context: LambdaContext) -> dict[str, Any]:
-    """Write the status page and the history page, after a new event, a fleet run, or an hour.
+def handler(_event: dict[str, Any], context: LambdaContext) -> dict[str, Any]:
+    """Write the status, history and start pages, after a new event, a fleet run, or an hour.
 
     Returns:
-        The keys of the written pages, under `pages`.
+        Under `pages`, the keys of the status page and the history page, if they were written.
 
     Raises:
         ConfigurationError: The environment is invalid.
         PublishError: A page was not stored, or lacks something that the next run may be able to read.
     """
-    return run_with_redaction(_write_pages)
+    return run_with_redaction(lambda: _write_pages(context))
 
 
-def _write_pages() -> dict[str, Any]:
+def _write_pages(context: LambdaContext) -> dict[str, Any]:
     environment = PageEnvironment.load()
     bucket = environment.bucket
     now = datetime.now(UTC)
@@ -101,7 +121,9 @@ def _write_pages() -> dict[str, Any]:
     if listing:
         with _collect_error(errors):
             recent = load_recent_events(bucket, listing, cache.bodies)
-    errors += _store_pages(environment, recent, summaries, now)
+    errors += _store_pages(environment, recent, summaries, now, context)
+    with _collect_error(errors):
+        _store_start_page(bucket)
 
     if listing and recent:
         # After a failure, each run tries again. An idle run would succeed, and reset the alarm.
@@ -139,7 +161,11 @@ def _is_current(cache: EventCache, log_keys: list[str], summaries: dict[str, str
 
 
 def _store_pages(
-    environment: PageEnvironment, recent: RecentEvents | None, summaries: dict[str, str], now: datetime
+    environment: PageEnvironment,
+    recent: RecentEvents | None,
+    summaries: dict[str, str],
+    now: datetime,
+    context: LambdaContext,
 ) -> list[str]:
     """Store the status page, and the history page if the log was read. Return the errors."""
     bucket = environment.bucket
@@ -150,16 +176,55 @@ def _store_pages(
         report, read_errors = load_report(bucket, environment.settings.scope, summaries, now)
         errors += read_errors
         render = partial(
-            render_status_page, report, bucket.get_url, recent, is_scheduled=True, deployment=deployment
+            render_status_page,
+            report,
+            bucket.get_url,
+            recent,
+            is_scheduled=True,
+            deployment=deployment,
+            scope=list(environment.settings.describe_scope()),
         )
         _store_page(bucket, STATUS_PAGE_KEY, render)
     if recent:
         with _collect_error(errors):
-            render = partial(render_history_page, recent, deployment, bucket.get_url, now, report)
+            load_names = partial(_load_names, bucket, context, errors)
+            render = partial(
+                render_history_page, recent, deployment, bucket.get_url, now, report, load_names=load_names
+            )
             _store_page(bucket, HISTORY_PAGE_KEY, render)
             if recent.errors:
                 raise PublishError(f"The history page is incomplete. {recent.errors[0]}")
     return errors
+
+
+def _load_names(
+    bucket: ReportBucket, context: LambdaContext, errors: list[str], timelines: list[EditTimeline]
+) -> ReportIndex:
+    """Read the reports that name the edited resources, and append an unexpected error to `errors`.
+
+    The names are not cached, so that deleting a report also removes a name that should have been secret.
+    """
+    index = ReportIndex()
+    # The status page of a large fleet can take most of the function's time, and this page is still to render.
+    seconds = min(_MAX_REPORT_SECONDS, context.get_remaining_time_in_millis() / 1000 / 4)
+    with _collect_error(errors):
+        index.load_within(bucket, timelines, max_reports=_MAX_REPORTS, seconds=seconds)
+    return index
+
+
+def _store_start_page(bucket: ReportBucket) -> None:
+    """Store the page only if it has changed, because its old versions are kept as long as audit records."""
+    # Imported lazily: most runs write no page, and so need no template engine.
+    from driftwarden.pages.render import render_page
+
+    page = render_page(
+        "start.html.j2",
+        status_url=bucket.get_url(STATUS_PAGE_KEY),
+        history_url=bucket.get_url(HISTORY_PAGE_KEY),
+        days=RECENT_DAYS,
+    )
+    if bucket.get_body(START_PAGE_KEY) != page:
+        bucket.put(START_PAGE_KEY, page, _HTML)
 
 
 def _store_page(bucket: ReportBucket, key: str, render: Callable[[], bytes]) -> None:
@@ -170,6 +235,6 @@ def _store_page(bucket: ReportBucket, key: str, render: Callable[[], bytes]) -> 
     except Exception as error:
         warning = log_error(describe_page_error(error))
         page = render_missing_page(warning)
-    bucket.put(key, page, "text/html; charset=utf-8")
+    bucket.put(key, page, _HTML)
     if warning:
         raise PublishError(f"{key}: {warning}")

@@ -23,6 +23,7 @@ from driftwarden.storage.keys import (
     PAGES,
     REPORTS,
     RULE_FILE_FACTS,
+    START_PAGE_KEY,
 )
 
 from ..config.tables import ScheduledFleet, WatchedStack
@@ -97,7 +98,8 @@ class UserPolicies:
         self.allow_finding_deployment(self._both)
         self._allow_listing()
         self._allow(self._both, ["s3:ListBucket"], [reports])
-        self._allow(self._both, ["s3:GetObject"], [f"{reports}/{prefix}*" for prefix in _VIEWED_PREFIXES])
+        viewed = [*(f"{prefix}*" for prefix in _VIEWED_PREFIXES), START_PAGE_KEY]
+        self._allow(self._both, ["s3:GetObject"], [f"{reports}/{pattern}" for pattern in viewed])
         self._allow_control(control, ControlKeys(ANY_STACK.account), key)
         self._allow_scans(name)
         for output, policy, text in (

@@ -11,13 +11,18 @@ from aws_cdk import aws_lambda as lambda_
 from aws_cdk import aws_scheduler_targets as targets
 from constructs import Construct
 
+from driftwarden.core.arns import get_arn_account
 from driftwarden.core.deployment_outputs import PAGES_OUTPUT
+from driftwarden.core.formatting.names import join_names
+from driftwarden.core.stacks import SOURCE_NAMES
 from driftwarden.storage.keys import (
     EVENT_CACHE_KEY,
     EVENTS,
     FLEETS,
     HISTORIES,
     HISTORY_PAGE_KEY,
+    REPORTS,
+    START_PAGE_KEY,
     STATUS_PAGE_KEY,
     build_stack_path,
 )
@@ -25,6 +30,7 @@ from driftwarden.storage.keys import (
 from ..assets.settings_layer import add_settings
 from ..config.common import CommonSettings
 from ..config.models import DeploymentConfig
+from ..config.tables import ScheduledFleet
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from ..iam.scanner import get_stack_id
 from ..shared.context import FunctionResources
@@ -34,6 +40,7 @@ from .schedule import compute_scan_interval, create_schedule, create_scheduler_r
 
 _SCHEDULE: Final = "rate(5 minutes)"
 """A rate schedule is due as soon as it exists (EventBridge Scheduler User Guide, "Schedule types")."""
+_MAX_ACCOUNTS: Final = 20
 
 
 class ScheduledPages(Construct):
@@ -61,6 +68,7 @@ class ScheduledPages(Construct):
             "stacks": [build_stack_path(get_stack_id(watched)) for watched in config.stacks],
             "fleets": [fleet.name for fleet in config.fleets],
             "intervalMinutes": {fleet.name: compute_scan_interval(fleet) for fleet in config.fleets},
+            "filters": {fleet.name: describe_filters(fleet) for fleet in config.fleets},
         }
         add_settings(handler.function, "PAGE_SETTINGS", settings)
         self._grant_access(handler.role, has_fleets=bool(config.fleets))
@@ -90,6 +98,7 @@ class ScheduledPages(Construct):
         reports = self._shared.reports
         patterns = [f"{HISTORIES}*", f"{EVENTS}*"]
         prefixes = list(patterns)
+        patterns.append(f"{REPORTS}*")  # For the names on the history page. The events have the keys.
         if has_fleets:
             prefixes.append(FLEETS)
             patterns.append(f"{FLEETS}*/latest.json")
@@ -101,8 +110,8 @@ class ScheduledPages(Construct):
             )
         )
         for action, keys in (
-            ("s3:GetObject", [*patterns, EVENT_CACHE_KEY]),
-            ("s3:PutObject", [STATUS_PAGE_KEY, HISTORY_PAGE_KEY, EVENT_CACHE_KEY]),
+            ("s3:GetObject", [*patterns, START_PAGE_KEY, EVENT_CACHE_KEY]),
+            ("s3:PutObject", [START_PAGE_KEY, STATUS_PAGE_KEY, HISTORY_PAGE_KEY, EVENT_CACHE_KEY]),
         ):
             arns = [reports.arn_for_objects(key) for key in keys]
             role.add_to_policy(iam.PolicyStatement(actions=[action], resources=arns))
@@ -127,3 +136,22 @@ class ScheduledPages(Construct):
             event={},
             role=role,
         )
+
+
+def describe_filters(fleet: ScheduledFleet) -> str:
+    """Return a text such as `the cdkd stacks named prod-* in eu-*, in account 111122223333`."""
+    stacks = f"the {' and '.join(SOURCE_NAMES[kind] for kind in fleet.kinds)} stacks"
+    if "*" not in fleet.include:
+        stacks += f" named {' or '.join(fleet.include)}"
+    regions = "all regions"
+    if "*" not in fleet.regions:
+        regions = join_names(fleet.regions)
+    accounts = []
+    if fleet.parents:
+        accounts.append(f"the accounts of {join_names(fleet.parents)}")
+    if ids := sorted(set(map(get_arn_account, fleet.role_arns))):
+        noun = "account" if len(ids) == 1 else "accounts"
+        accounts.append(f"{noun} {join_names(ids, _MAX_ACCOUNTS)}")
+    if not fleet.is_remote:
+        accounts.append(f"account {cdk.Aws.ACCOUNT_ID}")
+    return f"{stacks} in {regions}, in {' and '.join(accounts)}"

@@ -19,6 +19,9 @@ class SourceKind(StrEnum):
     CLOUDFORMATION = "cloudformation"
 
 
+SOURCE_NAMES: Final = {SourceKind.CDKD: "cdkd", SourceKind.CLOUDFORMATION: "CloudFormation"}
+
+
 def list_lineage(name: str) -> tuple[str, ...]:
     """Return a stack's name, then its ancestors' names. A nested stack is named `{parent}~{logicalId}`."""
     return tuple(name.rsplit("~", depth)[0] for depth in range(name.count("~") + 1))

@@ -84,6 +84,7 @@ def render_status_page(
     *,
     is_scheduled: bool = False,
     deployment: str = "",
+    scope: Sequence[TextList] = (),
 ) -> bytes:
     """Render a report as a self-contained page in UTF-8.
 
@@ -93,6 +94,7 @@ def render_status_page(
         recent: The events, for the chart and the states of requests.
         is_scheduled: The page says when it is written again.
         deployment: The name for the printed commands. The default is that of the stacks' scanners.
+        scope: Which stacks are watched: the listed stacks, and what each fleet discovers.
     """
     # Imported lazily: only HTML output needs the template engine.
     from driftwarden.pages.render import render_page
@@ -115,6 +117,7 @@ def render_status_page(
         shared=shared,
         cards=list_cards(stacks, shared, listed),
         is_scheduled=is_scheduled,
+        scope=scope,
         history_url=get_url(HISTORY_PAGE_KEY),
         get_url=get_url,
         lay_out=partial(lay_out_edit, get_url=get_url, requests=requests),

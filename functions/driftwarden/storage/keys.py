@@ -31,6 +31,7 @@ RULE_FILE_FACTS: Final = "rules/"
 RUNS: Final = "runs/"
 SCAN_LOG: Final = f"{EVENTS}scan/"
 SNAPSHOTS: Final = "snapshots/"
+START_PAGE_KEY: Final = "START-HERE.html"
 UNMANAGED: Final = "unmanaged/"
 _STACK_PATH_SEGMENTS: Final = 3
 

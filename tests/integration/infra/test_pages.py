@@ -6,8 +6,11 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+import aws_cdk as cdk
 import time_machine
 
+from infra.config.tables import ScheduledFleet
+from infra.scanner.pages import describe_filters
 from scripts.synthesis import SynthesizedApp
 from tests.support.infra.alarms import AlarmSimulator
 from tests.support.tables import table
@@ -33,6 +36,35 @@ def count_emails(example: SynthesizedApp, runs: str) -> int:
                 alarms.put("Errors", function, run == "X")
         alarms.evaluate()
     return len(alarms.notifications)
+
+
+@table(
+    "settings, text",
+    {
+        "no filter": ({}, "the cdkd and CloudFormation stacks in all regions, in account OWN"),
+        "patterns": (
+            {"source": "cdkd", "include": ["prod-*", "Shop"], "regions": ["eu-*", "us-east-1"]},
+            "the cdkd stacks named prod-* or Shop in eu-*, us-east-1, in account OWN",
+        ),
+        "organization": (
+            {"source": "cloudformation", "organization_id": "o-abcdefghij"},
+            "the CloudFormation stacks in all regions, in the accounts of o-abcdefghij",
+        ),
+        "unit and role": (
+            {
+                "source": "cloudformation",
+                "organization_id": "o-abcdefghij",
+                "units": ["ou-abcd-11111111"],
+                "role_arns": ["arn:aws:iam::444455556666:role/driftwarden-reader"],
+            },
+            "the CloudFormation stacks in all regions, in the accounts of ou-abcd-11111111 and "
+            "account 444455556666",
+        ),
+    },
+)
+def test_filters_of_a_fleet_are_described(settings: dict[str, Any], text: str) -> None:
+    fleet = ScheduledFleet.model_validate({"name": "all", **settings})
+    assert describe_filters(fleet).replace(cdk.Aws.ACCOUNT_ID, "OWN") == text
 
 
 def test_runs_every_five_minutes_from_the_deploy_on(example: SynthesizedApp) -> None:

@@ -428,19 +428,51 @@ def test_listed_scanner_updates_only_the_record_that_it_shares(assembly: Path, r
     assert [decision == ALLOWED for decision in decisions] == [r.resource.endswith(own) for r in requests]
 
 
-def test_page_function_reads_events_and_writes_only_its_pages(assembly: Path) -> None:
+def test_page_function_reads_events_and_reports_and_writes_only_its_pages(assembly: Path) -> None:
     allowed = {
-        "s3:GetObject": ["events/scan/a", "events/gate/a", "findings/a", "pages/history-cache.json"],
-        "s3:PutObject": ["pages/status.html", "pages/history.html", "pages/history-cache.json"],
+        "s3:GetObject": [
+            "events/scan/a",
+            "events/gate/a",
+            "findings/a",
+            "reports/a/b.json",
+            "START-HERE.html",
+            "pages/history-cache.json",
+        ],
+        "s3:PutObject": [
+            "START-HERE.html",
+            "pages/status.html",
+            "pages/history.html",
+            "pages/history-cache.json",
+        ],
         "s3:DeleteObject": [],
     }
     keys = {"approvals/a", "snapshots/a", "digest/state.json", "pages/a"}.union(*allowed.values())
     pairs = [(action, key) for action in allowed for key in sorted(keys)]
-    requests = (Request(action, arn(f"s3:own-resource/{key}")) for action, key in pairs)
-    decisions = SimulatedRole(assembly, "PagesWriterRole").decide(*requests)
-    assert [decision == ALLOWED for decision in decisions] == [
+    tls = {"aws:SecureTransport": "true", "s3:TlsVersion": "1.3"}
+    requests = (Request(action, arn(f"s3:own-resource/{key}"), context=tls) for action, key in pairs)
+    role = SimulatedRole(assembly, "PagesWriterRole")
+    role.add_bucket_denials(assembly, "ReportsBucket")
+    assert [decision == ALLOWED for decision in role.decide(*requests)] == [
         key in allowed[action] for action, key in pairs
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "actions"),
+    [
+        ("PagesWriterRole", "Role", ["kms:Decrypt", "kms:GenerateDataKey"]),
+        ("Viewer", "ManagedPolicy", ["kms:Decrypt"]),
+    ],
+)
+def test_pages_and_reports_are_decrypted_only_through_s3(
+    assembly: Path, name: str, kind: str, actions: list[str]
+) -> None:
+    role = SimulatedRole(assembly, name, kind=kind)
+    # The simulated role has this ARN for each of the deployment's resources, including its key.
+    key = arn("s3:own-resource")
+    for service, denied in (("s3", []), ("lambda", actions)):
+        context = {"kms:ViaService": f"{service}.{REGION}.amazonaws.com"}
+        assert role.list_denied(Request(action, key, context=context) for action in actions) == denied
 
 
 def test_digest_reads_the_problems_of_fleets_and_stacks(assembly: Path) -> None:
@@ -493,6 +525,7 @@ def test_viewers_only_read_and_responders_reach_no_state_resource_or_gate_functi
     state, reports = f"arn:aws:s3:::cdkd-state-{ACCOUNT}/cdkd", "arn:aws:s3:::own-resource"
     function = arn("lambda:function:Driftwarden-staging-Name")
     viewing = [
+        Request("s3:GetObject", f"{reports}/START-HERE.html"),
         Request("s3:GetObject", f"{reports}/findings/{ACCOUNT}/{REGION}/Shop.json"),
         Request("s3:GetObject", f"{reports}/accounts/{ACCOUNT}/{REGION}.json"),
         Request("s3:GetObject", f"{CONTROL_BUCKET_ARN}/ignore.toml"),

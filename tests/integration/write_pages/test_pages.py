@@ -11,16 +11,18 @@ from urllib.parse import unquote
 import pytest
 
 import send_digest.handler
+import write_pages.handler
 from driftwarden.core.errors import PublishError
 from tests.support import clock
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.watched_stack import HISTORY, WatchedStack
 from tests.support.notifications.digests import CONTEXT, run_page_function
-from tests.support.reports.page_rows import list_rows
+from tests.support.reports.page_rows import get_text, list_rows
 
 PAGE = "pages/status.html"
 HISTORY_PAGE = "pages/history.html"
 CACHE = "pages/history-cache.json"
+START_PAGE = "START-HERE.html"
 
 
 @pytest.fixture
@@ -44,7 +46,7 @@ def read_history(shop: WatchedStack) -> list[str]:
     return list_rows(shop.objects[HISTORY_PAGE].decode())
 
 
-def test_shows_the_listed_stacks_from_their_histories_alone(
+def test_shows_the_listed_stacks_without_their_latest_reports(
     shop: WatchedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     call = Mock(wraps=shop.call)
@@ -58,7 +60,53 @@ def test_shows_the_listed_stacks_from_their_histories_alone(
         "findings",
         "events",
         "pages",
+        "reports",  # For the names on the history page.
+        "START-HERE.html",
     }
+
+
+def test_start_page_links_to_both_pages_in_the_console(shop: WatchedStack) -> None:
+    write_page(shop, "Shop")
+    links = re.findall(r'href="https://[^"]*console[^"]*prefix=([^"]+)"', shop.objects[START_PAGE].decode())
+    assert list(map(unquote, links)) == [PAGE, HISTORY_PAGE]
+
+
+def test_start_page_is_written_again_only_if_it_differs(shop: WatchedStack) -> None:
+    write_page(shop, "Shop")
+    page = shop.objects[START_PAGE]
+    shop.objects[START_PAGE] = b"outdated"
+    for fault in ("", f"PutObject {START_PAGE}"):
+        wait(60)
+        shop.fault = fault
+        write_page(shop, "Shop")
+    assert shop.objects[START_PAGE] == page
+
+
+LISTED = f"Shop in us-east-1 of account {ACCOUNT}, with any nested stacks"
+DISCOVERED = "It discovers the cdkd stacks named prod-*."
+
+
+@pytest.mark.parametrize(
+    ("sentences", "summary"),
+    [
+        ([LISTED], "1 listed stack"),
+        ([DISCOVERED], "the fleet prod"),
+        ([LISTED, DISCOVERED], "1 listed stack, the fleet prod"),
+    ],
+)
+def test_status_page_says_which_stacks_it_covers(
+    shop: WatchedStack, monkeypatch: pytest.MonkeyPatch, sentences: list[str], summary: str
+) -> None:
+    settings = {
+        "stacks": [f"{ACCOUNT}/us-east-1/Shop"] * (LISTED in sentences),
+        "fleets": ["prod"] * (DISCOVERED in sentences),
+        "filters": {"prod": "the cdkd stacks named prod-*"},
+    }
+    monkeypatch.setenv("PAGE_SETTINGS", json.dumps(settings))
+    write_pages.handler.handler({}, CONTEXT)
+    text = get_text(shop.objects[PAGE].decode())
+    assert f"Only these stacks are watched: {summary} " in text
+    assert [sentence for sentence in (LISTED, DISCOVERED) if sentence in text] == sentences
 
 
 def test_shows_the_last_scan(shop: WatchedStack) -> None:
@@ -179,7 +227,7 @@ def test_finding_that_arrives_during_a_run_is_on_the_next_page(
     assert "43117" in write_page(shop, "Shop")
 
 
-@pytest.mark.parametrize("key", [PAGE, HISTORY_PAGE, CACHE])
+@pytest.mark.parametrize("key", [PAGE, HISTORY_PAGE, START_PAGE, CACHE])
 def test_lasting_failure_fails_each_run(shop: WatchedStack, key: str) -> None:
     shop.fault = f"PutObject {key}"
     for _ in range(2):

@@ -10,6 +10,7 @@ from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.findings.log.event import SCAN_EVENTS, format_event
 from driftwarden.findings.log.recent import RecentEvents, list_recent_objects, load_recent_events
+from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.pages.history import render_history_page
 from driftwarden.status.document import FleetReport
 from driftwarden.storage.keys import GATE_LOG, SCAN_LOG, build_log_key
@@ -42,8 +43,12 @@ def load_events(bucket: MemoryBucket) -> RecentEvents:
 
 
 def render_history(bucket: MemoryBucket, report: FleetReport | None = None) -> str:
-    """Return the history page at `NOW`."""
-    return render_history_page(load_events(bucket), "Driftwarden", bucket.get_url, NOW, report).decode()
+    """Return the history page at `NOW`, for which no scan report was read."""
+    events = load_events(bucket)
+    page = render_history_page(
+        events, "Driftwarden", bucket.get_url, NOW, report, load_names=lambda _: ReportIndex()
+    )
+    return page.decode()
 
 
 def render_hostile_history() -> bytes:

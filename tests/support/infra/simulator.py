@@ -81,6 +81,18 @@ class SimulatedRole:
             for statement in resource["Properties"]["PolicyDocument"]["Statement"]
         ]
 
+    def add_bucket_denials(self, assembly: Path, prefix: str) -> None:
+        """Apply what the bucket policy whose logical id starts with `prefix` denies to every principal."""
+        (policy,) = (
+            resource["Properties"]["PolicyDocument"]
+            for path in assembly.glob("*.template.json")
+            for name, resource in json.loads(path.read_text())["Resources"].items()
+            if name.startswith(prefix) and resource["Type"] == "AWS::S3::BucketPolicy"
+        )
+        for statement in self._resolve(policy["Statement"]):
+            assert (statement["Effect"], statement.pop("Principal")) == ("Deny", {"AWS": "*"})
+            self.statements.append(statement)
+
     def decide(self, *requests: Request) -> list[str]:
         """Return the simulator's decision or error code for each request."""
         return simulate(self.statements, requests, self.account)

@@ -236,7 +236,8 @@ def _to_camel_case(properties: dict[str, Any]) -> dict[str, Any]:
 
 def _describe_security_group(group_id: str, live: dict[str, Any]) -> dict[str, Any]:
     rules = [{**rule, "IpRanges": [{"CidrIp": rule["CidrIp"]}]} for rule in live["SecurityGroupIngress"]]
-    return {"GroupId": group_id, "IpPermissions": rules}
+    name = {key: value for key, value in live.items() if key == "GroupName"}
+    return {"GroupId": group_id, **name, "IpPermissions": rules}
 
 
 class ToolEstate(MemoryAccount):

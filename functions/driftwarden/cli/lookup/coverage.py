@@ -6,15 +6,12 @@ The output names all three, so that a stack which was never seen does not look c
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
 from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import StateError, UsageError
 from driftwarden.core.formatting.names import format_count
-from driftwarden.core.stacks import SourceKind, StackRef
-
-SOURCE_NAMES: Final = {SourceKind.CDKD: "cdkd", SourceKind.CLOUDFORMATION: "CloudFormation"}
+from driftwarden.core.stacks import SOURCE_NAMES, SourceKind, StackRef
 
 
 class SearchCoverage:

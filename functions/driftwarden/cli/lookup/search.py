@@ -206,3 +206,5 @@ def _iter_edit_texts(edit: StackEdit) -> Iterator[str]:
     for row in edit.findings:
         yield from (row.id, row.summary, row.path, *row.fields, row.author, row.suppression, row.request)
         yield from (row.logical_id, row.construct_path, row.physical_id, row.type)
+        if row.who:
+            yield row.who.event

@@ -12,12 +12,12 @@ from typing import Final, TypeAlias
 from driftwarden.aws.client_config import MAX_CONNECTIONS
 from driftwarden.aws.errors import is_aws_unavailable
 from driftwarden.aws.regions import list_enabled_regions
-from driftwarden.cli.lookup.coverage import SOURCE_NAMES, SearchCoverage
+from driftwarden.cli.lookup.coverage import SearchCoverage
 from driftwarden.cli.session import CommandSession
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateBucketNotFound, StateError, StateNotFound, UsageError
 from driftwarden.core.stack_query import ALL_REGIONS, is_pattern
-from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.core.stacks import SOURCE_NAMES, SourceKind, StackRef
 from driftwarden.scan.sources import open_source
 from driftwarden.state.cloudformation.api import StackApi
 from driftwarden.state.cloudformation.source import CloudFormationSource

@@ -8,9 +8,11 @@ and its report has the bucket's name. This module reads those reports on demand,
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import NamedTuple
+from itertools import zip_longest
+from typing import Final, NamedTuple
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
@@ -25,6 +27,9 @@ from driftwarden.storage.keys import build_json_key
 from driftwarden.storage.s3 import ReportBucket
 from driftwarden.wording.display import get_sides
 
+_LIMITED_WORKERS: Final = 4
+"""Each holds a whole report in memory, and finishes its report after the time is up."""
+
 
 class _Source(NamedTuple):
     """Says which scan report has one value of a finding. `key` is its S3 key, or "" if none was logged."""
@@ -36,6 +41,7 @@ class _Source(NamedTuple):
 
 class _Reported(NamedTuple):
     physical_id: str
+    aws_name: str
     values: str
     write: ChangeActor | None
 
@@ -61,6 +67,24 @@ class ReportIndex:
         map_concurrently(lambda group: self._read(bucket, group), unread.values())
         return len({(source.stack, source.key) for source in sources - self._reported.keys()})
 
+    def load_within(
+        self, bucket: ReportBucket, timelines: Iterable[EditTimeline], *, max_reports: int, seconds: float
+    ) -> None:
+        """Like `load`, but read at most `max_reports`, and start no read after `seconds`.
+
+        Each edit's newest report is read first, in the order of `timelines`. An edit that changes every hour
+        therefore does not displace the names of the others.
+        """
+        deadline = time.monotonic() + seconds
+
+        def read(sources: list[_Source]) -> None:
+            if time.monotonic() < deadline:
+                self._read(bucket, sources)
+
+        rounds = zip_longest(*(reversed(_list_sources(timeline)) for timeline in timelines))
+        by_key = group_by((source for row in rounds for source in row if source), lambda source: source.key)
+        map_concurrently(read, list(by_key.values())[:max_reports], _LIMITED_WORKERS)
+
     def is_complete(self, timeline: EditTimeline) -> bool:
         """Return whether each of an edit's reports was read."""
         return all(source in self._reported for source in _list_sources(timeline))
@@ -69,10 +93,15 @@ class ReportIndex:
         """Return the id that the resource had at the time of the edit, or "" if no report has that id."""
         return next((item.physical_id for item in self._find(timeline)), "")
 
+    def get_aws_name(self, timeline: EditTimeline) -> str:
+        """Return the name that `get_physical_id` lacks, such as a security group's, or ""."""
+        return next((item.aws_name for item in self._find(timeline)), "")
+
     def iter_texts(self, timeline: EditTimeline) -> Iterator[str]:
-        """Yield an edit's physical ids, and the JSON of each expected and live value that the edit had."""
+        """Yield an edit's physical ids, names and API operations, and the JSON of each value that it had."""
         for item in self._find(timeline):
-            yield from (item.physical_id, item.values)
+            yield from (item.physical_id, item.aws_name, item.values)
+        yield from (write.event for write in map(self.get_write, timeline.events) if write)
 
     def get_write(self, event: FindingEvent) -> ChangeActor | None:
         """Return the API call that made an event's edit, with its time and operation, from a loaded report.
@@ -102,7 +131,7 @@ class ReportIndex:
                 physical_id = report.get_identifiers(finding).get("physicalId", "")
                 values = format_json([*get_sides(finding).values()]).replace("\\\\", "\\")
                 write = finding.status.who if finding.status else None
-                self._reported[source] = _Reported(physical_id, values, write)
+                self._reported[source] = _Reported(physical_id, report.get_aws_name(finding), values, write)
 
 
 def _list_sources(timeline: EditTimeline) -> list[_Source]:

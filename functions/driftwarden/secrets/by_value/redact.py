@@ -201,7 +201,7 @@ class Redactor:
         return dataclasses.replace(item, reason=reason)
 
     def redact_resource(self, resource: ResourceResult) -> RedactedResource:
-        """Return the result with its physical id, console link, reason and uncompared paths redacted."""
+        """Return the result with its names, console link, reason and uncompared paths redacted."""
         physical_id = self.redact_text(resource.physical_id)
         console_url = resource.console_url
         if physical_id != resource.physical_id or self._find_secret_spans(decode_console_url(console_url)):
@@ -211,6 +211,7 @@ class Redactor:
         redacted = dataclasses.replace(
             resource,
             physical_id=physical_id,
+            aws_name=self.redact_text(resource.aws_name),
             construct_path=self.redact_text(resource.construct_path),
             console_url=console_url,
             reason=self.redact_text(resource.reason),

@@ -1,4 +1,4 @@
-"""Mask physical ids that were built from a secret.
+"""Mask the physical ids and names that were built from a secret.
 
 The redactor cannot find a secret that is short, unreadable, rotated or lowercased by AWS, so the decision is
 based on how the resource's name is declared.
@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.core.model import Properties, PropertyPath, ResourceState
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN, may_contain_secrets
 
@@ -24,6 +25,33 @@ def mask_physical_id(record: ResourceState, records: Mapping[str, ResourceState]
     if any(text in record.physical_id for text in secret_ids):
         return MASK
     return record.physical_id
+
+
+def find_public_name(record: ResourceState, records: Mapping[str, ResourceState], live: Properties) -> str:
+    """Return a name that the physical id lacks, such as a security group's, or "" if it may be secret.
+
+    The name is `Name`, or a property that is named after the type, such as `GroupName` or `UserPoolName`.
+    It still needs the redactor, which knows the secrets of other resources.
+
+    Args:
+        record: The resource's state entry.
+        records: The stack's resources by logical id.
+        live: The live properties. They have the name that CloudFormation generates if none is declared.
+    """
+    schema = get_schema(record.resource_type)
+    if schema is None or record.has_unknown_versions:
+        return ""
+    # Anyone could have pasted a secret into a live name that can be edited.
+    generated = {key: value for key, value in live.items() if (key,) in schema.create_only}
+    secret_ids = list_secret_ids(record, records)
+    for key, name in (generated | dict(record.properties)).items():
+        is_own = key.endswith("Name") and record.resource_type.endswith(key.removesuffix("Name"))
+        if not (is_own and isinstance(name, str) and is_name_path(record, (key,))):
+            continue
+        is_secret = is_hidden(name) or any(text in name or text in record.physical_id for text in secret_ids)
+        if not is_secret and name not in record.physical_id:
+            return name
+    return ""
 
 
 def list_secret_ids(record: ResourceState, records: Mapping[str, ResourceState]) -> list[str]:

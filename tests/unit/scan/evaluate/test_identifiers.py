@@ -16,6 +16,7 @@ from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.resources.registry import list_types
 from driftwarden.scan.evaluate.evaluation import add_identifiers
 from driftwarden.secrets.by_value.redact import Redactor
+from driftwarden.secrets.output.physical_ids import find_public_name
 
 REFERENCE = "{{resolve:secretsmanager:db}}"
 SECRET = "correct-horse/battery+staple"
@@ -86,6 +87,44 @@ def test_secret_reaches_neither_id_nor_link(
 ) -> None:
     resource = identify(type_name, physical_id, **properties)
     assert (resource.physical_id, resource.console_url) == (expected, "")
+
+
+@pytest.mark.parametrize(
+    ("type_name", "physical_id", "properties", "expected"),
+    [
+        ("EC2::SecurityGroup", "sg-1", {"GroupName": "web"}, "web"),
+        ("Cognito::UserPool", "eu-west-1_a", {"UserPoolName": "staff"}, "staff"),
+        ("ApiGateway::RestApi", "a1b2", {"Name": "orders"}, "orders"),
+        ("S3::Bucket", "logs", {"BucketName": "logs"}, ""),
+        ("RDS::DBInstance", "shop", {"DBName": "orders"}, ""),
+        ("EC2::SecurityGroup", "sg-1", {"GroupName": f"web-{REFERENCE}"}, ""),
+        ("EC2::SecurityGroup", "sg-1", {"GroupName": "{{unknown:Name}}"}, ""),
+        ("EC2::SecurityGroup", "sg-1", {"GroupName": "hush-clients"}, ""),
+        ("EC2::SecurityGroup", "sg-1", {"GroupName": f"web-{SECRET}"}, "web-***"),
+    ],
+)
+def test_name_that_the_id_lacks_is_reported_unless_it_is_secret(
+    type_name: str, physical_id: str, properties: dict[str, str], expected: str
+) -> None:
+    assert identify(type_name, physical_id, **properties).aws_name == expected
+
+
+@pytest.mark.parametrize(
+    ("type_name", "fields", "expected"),
+    [
+        ("EC2::SecurityGroup", {}, "live"),
+        ("EC2::SecurityGroup", {"has_unknown_versions": True}, ""),
+        ("EC2::SecurityGroup", {"no_echo_leaves": (("GroupName",),)}, ""),
+        ("ApiGateway::RestApi", {}, ""),
+    ],
+)
+def test_live_name_is_reported_only_if_it_cannot_be_edited_or_secret(
+    type_name: str, fields: dict[str, Any], expected: str
+) -> None:
+    record = ResourceState(
+        logical_id="A", resource_type=f"AWS::{type_name}", physical_id="id-1", properties={}, **fields
+    )
+    assert find_public_name(record, {}, {"GroupName": "live", "Name": "live"}) == expected
 
 
 def test_secret_outside_the_name_does_not_mask_the_id() -> None:

@@ -15,7 +15,6 @@ from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.scan_many import scan_sources
 from driftwarden.cli.exit_codes import FAILED
-from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.selectors import warn_unmatched_paths
 from driftwarden.cli.options import INTERACTIVE_HINT, is_terminal
 from driftwarden.cli.output.formats import FORMATS, render_chunks
@@ -28,7 +27,7 @@ from driftwarden.core.model import Outcome
 from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.core.stacks import StackId
+from driftwarden.core.stacks import SOURCE_NAMES, StackId
 from driftwarden.reports.summary_line import format_summary
 from driftwarden.reports.text import MARKS
 from driftwarden.scan.resource.costly_reads import describe_omitted_reads

@@ -13,7 +13,6 @@ from driftwarden.cli.commands.drift.batches import SourceStacks
 from driftwarden.cli.commands.drift.detect import ReportWriter, scan_and_report
 from driftwarden.cli.exit_codes import PARTIAL, SUCCESS
 from driftwarden.cli.help import format_current_command
-from driftwarden.cli.lookup.coverage import SOURCE_NAMES
 from driftwarden.cli.lookup.rule_file import load_ignore_rules
 from driftwarden.cli.lookup.scans import build_scan_settings
 from driftwarden.cli.lookup.selectors import parse_selectors
@@ -26,7 +25,7 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.grouping import group_by
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.stack_query import is_pattern
-from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.core.stacks import SOURCE_NAMES, SourceKind, StackRef
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import build_unreadable_report
 

@@ -1,0 +1,30 @@
+"""The JSON report in the reviewer's guide is what a scanner stores, with fields left out."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+from tests.support.memory.fixtures import memory_environment
+from tests.support.paths import ROOT
+from tests.support.ui.deployment import MemoryDeployment, empty, shop
+
+__all__ = ["empty", "memory_environment", "shop"]
+
+
+def select_fields(stored: Any, sample: Any) -> Any:
+    """Return `stored` with only the keys that `sample` has."""
+    if isinstance(sample, dict):
+        return {key: select_fields(stored[key], value) for key, value in sample.items()}
+    if isinstance(sample, list):
+        return [select_fields(*pair) for pair in zip(stored, sample, strict=True)]
+    return stored
+
+
+def test_guide_shows_a_real_report(shop: MemoryDeployment) -> None:
+    shop.drift(role="ops", VisibilityTimeout=60)
+    stored = json.loads(shop.account.objects["latest/123456789012/us-east-1/cfn.Shop.json"])
+    guide = (ROOT / "docs/guides/review-findings.md").read_text()
+    (sample,) = map(json.loads, re.findall(r"```json\n(.*?)```", guide, re.DOTALL))
+    assert select_fields(stored, sample) == sample
