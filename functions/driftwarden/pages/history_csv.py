@@ -58,6 +58,7 @@ def _build_cells(row: HistoryRow, stacks: Mapping[StackId, StackView], index: Re
         cells["physicalId"] = "(the report could not be read)"
     if row.made:
         cells |= {"author": str(row.made.actor), "cloudTrailEventId": row.made.first.request_id}
+        cells["operation"] = row.made.first.operation
     if row.made and (write := index.get_write(row.made.first)):
         cells |= {"madeAt": write.time, "operation": write.event}
     if row.approved:

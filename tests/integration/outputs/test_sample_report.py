@@ -12,13 +12,17 @@ from tests.support.ui.deployment import MemoryDeployment, empty, shop
 
 __all__ = ["empty", "memory_environment", "shop"]
 
+TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
+
 
 def select_fields(stored: Any, sample: Any) -> Any:
-    """Return `stored` with only the keys that `sample` has."""
+    """Return `stored` with only the keys that `sample` has, and with its times."""
     if isinstance(sample, dict):
         return {key: select_fields(stored[key], value) for key, value in sample.items()}
     if isinstance(sample, list):
         return [select_fields(*pair) for pair in zip(stored, sample, strict=True)]
+    if isinstance(sample, str) and TIME.fullmatch(sample) and TIME.fullmatch(stored):
+        return sample
     return stored
 
 

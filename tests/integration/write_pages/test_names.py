@@ -1,4 +1,4 @@
-"""A reviewer searches the history for a resource's name or an API operation, which only the reports have."""
+"""A reviewer searches the history for a resource's name, or for the API operation that made an edit."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from tests.support.memory.one_thread import one_thread
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import build_queue, build_security_group
 from tests.support.reports.page_rows import get_text, list_rows
+from tests.support.scan.cloudtrail_records import build_record, build_role_session
 from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import MemoryDeployment, empty, shop
 
@@ -28,7 +29,7 @@ __all__ = ["empty", "one_thread", "shop"]
 PAGE = "pages/history.html"
 SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
 SECRET = "kq7Zp2-vault-Xw91"
-WARNING = "and the name or API operation of"
+WARNING = "and the resource names of"
 
 
 def write_history(deployment: MemoryDeployment, seconds: int = 180) -> str:
@@ -94,11 +95,33 @@ def test_security_group_is_found_by_its_name_and_id(
     ]
 
 
-def test_edit_is_found_by_its_api_operation(shop: MemoryDeployment) -> None:
+def test_operation_is_found_if_cloudtrail_delivers_it_after_the_undo(shop: MemoryDeployment) -> None:
+    request = {"queueUrl": build_queue("Shop")[1], "attributes": {"Policy": PUBLIC}}
+    record = build_record("sqs", "SetQueueAttributes", request)
+    clock.advance(timedelta(minutes=1))
+    shop.fleet.cloudtrail.log(
+        record | {"userIdentity": build_role_session("ops", ACCOUNT, "mal")}, timedelta(minutes=15)
+    )
+    shop.drift(Policy=PUBLIC)
+    del shop.account.get("Shop", "Queue")["Policy"]
+    for minutes in (1, 20):
+        clock.advance(timedelta(minutes=minutes))
+        shop.scan()
+    assert count_matches(shop, "SetQueueAttributes") == [1, 1, 1]
+
+
+@pytest.mark.parametrize("is_logged", [True, False], ids=["in the log", "only in the report, as in 0.13.0"])
+def test_edit_is_found_by_its_api_operation(shop: MemoryDeployment, is_logged: bool) -> None:
     shop.drift(role="ops", VisibilityTimeout=60)
     assert len(Browser().open("/").press("Filter", text="SetQueueAttributes").edit_ids) == 1
     shop.edit_queue(VisibilityTimeout=30)
     shop.scan()
+    objects = shop.account.objects
+    for key in list(objects):
+        if is_logged and key.startswith("reports/"):
+            del objects[key]
+        elif not is_logged and key.startswith("events/"):
+            objects[key] = objects[key].replace(b'"operation":"SetQueueAttributes",', b"")
     assert count_matches(shop, "SetQueueAttributes") == [1, 1, 1]
     assert count_matches(shop, "TagQueue") == [0, 0, 0]
 
@@ -146,7 +169,7 @@ def test_deleting_a_report_removes_its_name(queues: MemoryDeployment) -> None:
     page = write_history(queues)
     assert list_names(page) == ["orders"]
     assert f"{WARNING} 1 edit" in get_text(page)
-    assert ["Inbox" in row for row in list_rows(page) if "Not fully searchable" in row] == [True]
+    assert ["Inbox" in row for row in list_rows(page) if "Name not available" in row] == [True]
 
 
 def test_edit_with_many_reports_does_not_use_up_the_limit(
@@ -157,7 +180,7 @@ def test_edit_with_many_reports_does_not_use_up_the_limit(
     monkeypatch.setattr("write_pages.handler._MAX_REPORTS", 2)
     page = write_history(queues)
     assert list_names(page) == ["receipts", "orders"]
-    assert f"{WARNING} 1 edit" in get_text(page)
+    assert sum(request.get("Key", "").startswith("reports/") for _, request in queues.requests) == 2
 
 
 @pytest.mark.parametrize(("remaining", "read_seconds"), [(180, 15), (20, 5)])

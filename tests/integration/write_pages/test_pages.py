@@ -171,7 +171,7 @@ def test_each_step_links_to_the_report_with_its_value(shop: WatchedStack) -> Non
         shop.live["Queue"] = seconds
         shop.scan()
     write_page(shop, "Shop")
-    row = shop.objects[HISTORY_PAGE].decode().split("</details>")[0]
+    row = shop.objects[HISTORY_PAGE].decode().split('<details class="entry')[1]
     keys = re.findall(r'prefix=([^"]+)">(?:Report|Last report)', row)
     for key, value in zip(keys, (b"43117", b"43118", b"43118"), strict=True):
         assert value in shop.objects[unquote(key)]

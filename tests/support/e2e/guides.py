@@ -57,7 +57,7 @@ def answer_audit(reviewer: Person) -> None:
     assert "pages" in reviewer.gate.deployment.write_pages()
     page = _follow_link(reviewer, _open_page(reviewer, "pages/status.html"), "history.html")
     text = " ".join(row for row in list_rows(page) if "in Billing" in row and "DelaySeconds" in row)
-    assert "Not fully searchable" not in text
+    assert "Name not available" not in text
     users = f"arn:aws:iam::{ACCOUNT}:user"
     text = re.sub(r" \S+ \S+ UTC", "", text)
     assert f'accepted by {users}/Responder (self-reported) : "intended change"' in text

@@ -177,7 +177,7 @@ class HistorySearch:
         yield from (first.logical_id, first.construct_path, first.resource_type)
         for event in row.timeline.events:
             yield from (event.finding_id, event.title, event.path, event.occurred_at.date().isoformat())
-            yield from (event.event, event.actor, event.reason, event.plan_id, event.mark)
+            yield from (event.event, event.actor, event.operation, event.reason, event.plan_id, event.mark)
         yield from self.index.iter_texts(row.timeline)
         if edit := row.find_live_edit(self.stacks):
             yield from _iter_edit_texts(edit)

@@ -101,6 +101,7 @@ class ReportIndex:
         """Yield an edit's physical ids, names and API operations, and the JSON of each value that it had."""
         for item in self._find(timeline):
             yield from (item.physical_id, item.aws_name, item.values)
+        # The events of 0.13.0 have no `operation`.
         yield from (write.event for write in map(self.get_write, timeline.events) if write)
 
     def get_write(self, event: FindingEvent) -> ChangeActor | None:
