@@ -384,6 +384,14 @@ def test_page_function_only_reads_the_reports_of_fleets(fleets: SynthesizedApp) 
     assert find_actions(fleets, "PagesWriter", "/fleets/*/latest.json") == {"s3:GetObject"}
 
 
+def test_page_function_gets_the_filters_of_the_fleets(fleets: SynthesizedApp) -> None:
+    functions = fleets.find_resources("AWS::Lambda::Function")
+    (function,) = (item for name, item in functions.items() if name.startswith("Pages"))
+    assert re.search(
+        r'"filters":\{"[\w-]+":"the ', str(function["Environment"]["Variables"]["PAGE_SETTINGS"])
+    )
+
+
 def test_scanner_cannot_replace_the_history_page(fleets: SynthesizedApp) -> None:
     (pattern,) = re.findall(r'"/(pages/[^"]*)"', json.dumps(fleets.get_allow_statements("Scanner")))
     assert fnmatchcase("pages/111122223333/eu-west-1/cfn.Shop/2026/03/01/a.html", pattern)
