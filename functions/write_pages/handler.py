@@ -74,7 +74,7 @@ class PageSettings(JsonModel):
         yield TextList(format_count(len(names), "listed stack"), names)
         for name in self.fleets:
             stacks = self.filters.get(name, "the stacks that its settings select")
-            yield TextList(f"the fleet {name}", [f"It discovers {stacks}."])
+            yield TextList(f'the fleet "{name}"', [f"It discovers {stacks}."])
 
 
 class PageEnvironment(FunctionEnvironment):

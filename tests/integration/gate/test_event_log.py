@@ -81,6 +81,7 @@ def test_request_that_was_stopped_before_its_approval_has_not_failed(gate: GateH
     assert "Check the resources" not in email
     history = " ".join(invoke_cli_without_capsys("history").out.split())
     assert "the request was stopped before it was approved, so nothing was written" in history
+    assert "expired" not in history
     assert "failed" not in history + invoke_cli_without_capsys("status").out
     assert not has_open_request()
 

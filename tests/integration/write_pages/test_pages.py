@@ -90,8 +90,8 @@ DISCOVERED = "It discovers the cdkd stacks named prod-*."
     ("sentences", "summary"),
     [
         ([LISTED], "1 listed stack"),
-        ([DISCOVERED], "the fleet prod"),
-        ([LISTED, DISCOVERED], "1 listed stack, the fleet prod"),
+        ([DISCOVERED], 'the fleet "prod"'),
+        ([LISTED, DISCOVERED], '1 listed stack, the fleet "prod"'),
     ],
 )
 def test_status_page_says_which_stacks_it_covers(

@@ -50,7 +50,7 @@ class _Source(NamedTuple):
     is_closure: bool
 
 
-class Write(NamedTuple):
+class LoggedWrite(NamedTuple):
     """The time and the operation of the API call that made an edit, as CloudTrail recorded them."""
 
     time: str
@@ -129,17 +129,17 @@ class ReportIndex:
         # The events of 0.13.0 have no `operation`.
         yield from (write.event for write in map(self.get_write, timeline.events) if write)
 
-    def get_write(self, event: FindingEvent) -> Write | None:
+    def get_write(self, event: FindingEvent) -> LoggedWrite | None:
         """Return the API call that made an event's edit, from the event or else from a loaded report.
 
         The result is None for a closure, or if the report is not loaded or names another author than the
         event.
         """
         if event.made_at:
-            return Write(event.made_at, event.operation)
+            return LoggedWrite(event.made_at, event.operation)
         item = self._reported.get(_locate(event))
         if item and item.write and item.write.summary == event.actor and not event.is_closure:
-            return Write(item.write.time, item.write.event)
+            return LoggedWrite(item.write.time, item.write.event)
         return None
 
     def _find(self, timeline: EditTimeline) -> Iterator[_Reported]:

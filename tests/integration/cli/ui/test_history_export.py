@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+import json
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -13,6 +14,7 @@ from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.tool_estate import build_queue
+from tests.support.notifications.digests import run_page_function
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import MemoryDeployment
@@ -192,6 +194,29 @@ def test_invalid_line_is_named_in_the_file_without_its_content(
         assert "The CSV file may lack an edit" in text
         assert key in text
     assert SECRET not in result.output + page.html + download.html + caplog.text
+
+
+@pytest.mark.parametrize(("name", "body", "status"), [("", b"", 0), ("notes.txt", b"hello", 2)])
+def test_stray_object_in_the_log_blocks_no_export(
+    shop: MemoryDeployment, finding: str, name: str, body: bytes, status: int
+) -> None:
+    key = f"events/scan/2026-12-31/{ACCOUNT}/us-east-1/cfn.Shop/{name}"
+    shop.account.objects[key] = body
+    *invalid, line = export(status=status)
+    assert (line["findingIds"], [f"{key} has" in row["title"] for row in invalid]) == (
+        finding,
+        [True] * bool(body),
+    )
+    run_page_function([])
+
+
+@pytest.mark.parametrize("time", ["0001-01-01T00:00:00+05:00", "9999-12-31T23:00:00-05:00"])
+def test_line_with_a_time_out_of_range_is_invalid(shop: MemoryDeployment, finding: str, time: str) -> None:
+    (key,) = list_keys(shop, "events/")
+    event = json.loads(shop.account.objects[key].splitlines()[0])
+    shop.account.objects[key] += json.dumps(event | {"occurredAt": time}).encode()
+    assert [line["state"] for line in export(status=2)] == ["invalid", "open"]
+    assert Browser().open("/history").status == 200
 
 
 def test_corrupt_finding_history_is_named_in_the_file(shop: MemoryDeployment, finding: str) -> None:

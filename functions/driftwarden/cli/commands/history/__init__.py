@@ -67,7 +67,7 @@ class HistoryOptions(ScannerDataOptions, FormatOptions):
     exit_statuses={
         0: "The history was printed or written.",
         1: "An error occurred, such as a failed read. No CSV file was written.",
-        2: "The CSV file was written, but may lack an edit, because the event log has invalid lines.",
+        2: "The CSV file may lack an edit, because a stored event is invalid.",
     },
 )
 @names_argument

@@ -192,7 +192,7 @@ def _build_entry(entry: EventEntry, physical_id: str) -> ListingEntry:
     if len(findings) == 1:
         scope = [*findings[0], *location]
     return ListingEntry(
-        label=event.event,
+        label=entry.label,
         severity=event.severity,
         lines=[
             [severity, time, *location],
