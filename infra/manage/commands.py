@@ -58,6 +58,8 @@ from .template_changes import StackChange, compare_stacks
 from .url_tokens import TokenMask
 
 _PREVIEW_ARGUMENTS: Final = re.compile(r"--no-execute|--execute[= ]false|prepare-change-set")
+_STACK_OPTIONS: Final = re.compile(r"--(tags|parameters|role-arn|notification-arns)\b|-[tr]\b")
+"""The options of `cdk deploy` that can change a stack whose template stays the same."""
 _WAITER_CONFIG: Final = {"Delay": 3, "MaxAttempts": 1200}
 
 
@@ -86,6 +88,11 @@ class DeployOptions:
     @property
     def is_preview(self) -> bool:
         return bool(_PREVIEW_ARGUMENTS.search(" ".join(self.cdk_arguments)))
+
+    @property
+    def stack_options(self) -> list[str]:
+        """The names of those options in `cdk_arguments` that change stacks."""
+        return [match[0] for match in map(_STACK_OPTIONS.match, self.cdk_arguments) if match]
 
 
 @click.group()
@@ -130,8 +137,8 @@ def _explain_missing_input() -> Iterator[None]:
     """Tell an unattended deploy how to go on. Click's own message is only `Aborted!`."""
     try:
         yield
-    except click.Abort as error:
-        if not isinstance(error.__context__, EOFError):
+    except RuntimeError as error:  # That is `click.Abort`, or the error of `input` if stdin is closed.
+        if sys.stdin is not None and not isinstance(error.__context__, EOFError):
             raise
         click.echo()
         raise click.ClickException(
@@ -175,7 +182,8 @@ def run_deploy(cdk: CdkCli, config: DeploymentConfig, options: DeployOptions) ->
     changes = _compare_with_deployment(clients, config, options.assembly, parameters)
     mask = TokenMask(changes)
     ask = not (options.yes or options.require_approval or options.is_local)
-    review_changes(changes, mask, options.assembly / "changes.diff", clients, config, ask=ask)
+    path = options.assembly / "changes.diff"
+    review_changes(changes, mask, path, clients, config, ask=ask, cdk_options=options.stack_options)
 
     command = _build_deploy_command(config, options, parameters, has_tokens=mask.has_tokens)
     if mask.has_tokens:

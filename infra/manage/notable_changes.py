@@ -19,6 +19,16 @@ from ..config.layout import HUB_REVERTS_PARAMETER
 from .template_changes import StackChange, Template, list_resources, list_variables
 
 _MAX_NAMES: Final = 5
+_FLEET_SCOPE: Final = (
+    "organization_id",
+    "units",
+    "revert_units",
+    "role_arns",
+    "revert_sources",
+    "regions",
+    "include",
+)
+"""The settings that decide which stacks a fleet can revert."""
 _TOPICS: Final = {
     "AlertsTopic": "alerts",
     "AlarmsTopic": "alarms",
@@ -35,7 +45,7 @@ def list_notable_changes(changes: Sequence[StackChange]) -> list[str]:
     """
     before = [change.deployed for change in changes if not change.error]
     after = [change.new for change in changes if not change.error]
-    checks = (_compare_boundaries, _compare_reverts, _compare_approval, _compare_receivers)
+    checks = (_compare_boundaries, _compare_reverts, _compare_fleets, _compare_approval, _compare_receivers)
     return [sentence for check in checks for sentence in check(before, after)]
 
 
@@ -105,6 +115,29 @@ def _read_gate_settings(templates: list[Template]) -> dict[str, object]:
 def _has_hub_reverts(templates: list[Template]) -> bool:
     path = ("Parameters", HUB_REVERTS_PARAMETER, "Value")
     return any(get_value(template, path) == "yes" for template in templates)
+
+
+def _compare_fleets(before: list[Template], after: list[Template]) -> Iterator[str]:
+    """Name the settings that may extend reverts in a fleet that allows them already."""
+    old, new = _read_revertible_fleets(before), _read_revertible_fleets(after)
+    for fleet in sorted(old.keys() & new.keys()):
+        for name in _FLEET_SCOPE:
+            if old[fleet].get(name) != new[fleet].get(name):
+                values = [side[fleet].get(name, "its default") for side in (old, new)]
+                yield (
+                    f"Reverts may cover more stacks of fleet {fleet}, because its `{name}` changes from "
+                    f"{values[0]} to {values[1]}."
+                )
+
+
+def _read_revertible_fleets(templates: list[Template]) -> dict[str, dict[str, Any]]:
+    """Return the settings that differ from their defaults, by fleet. Those in a layer cannot be read."""
+    fleets = {}
+    for _, value in list_variables(templates, "REVERTIBLE_STACKS"):
+        for name, table in json.loads(_render(value)).items():
+            if "fleet" in table and table.get("revert"):
+                fleets[name] = table["fleet"]
+    return fleets
 
 
 def _compare_approval(before: list[Template], after: list[Template]) -> Iterator[str]:

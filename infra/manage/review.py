@@ -34,8 +34,11 @@ def review_changes(
     config: DeploymentConfig,
     *,
     ask: bool,
+    cdk_options: Sequence[str] = (),
 ) -> None:
     """Save the diff at `path`, summarize it, and ask, unless no stack changes.
+
+    `cdk_options` are the names of the CDK's options that can change a stack, although no diff shows it.
 
     Raises:
         click.Abort: The user declined, or there is no input.
@@ -44,7 +47,7 @@ def review_changes(
     diff = mask.apply("".join(f"{line}\n" for change in changed for line in change.iter_diff()))
     path.write_text(diff, encoding="utf-8")
     subject = f"{config.defaults.deployment} in {format_location(clients)}"
-    if not changed:
+    if not (changed or cdk_options):
         click.echo(f"The deployment {subject} already has these templates.")
         return
 
@@ -54,6 +57,8 @@ def review_changes(
         click.echo(f"This creates the deployment {subject}:")
     for change in changed:
         _print_wrapped(f"{change.name}: {change.describe()}", first="  ", rest="    ")
+    for option in cdk_options:
+        click.echo(f"  The option {option} can change the stacks too, which the diff does not show.")
     for paragraph in summarize_permissions(config):
         click.echo()
         _print_wrapped(paragraph)

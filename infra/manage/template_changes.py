@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import difflib
 import json
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -26,6 +27,7 @@ Template = dict[str, Any]
 _NOT_DEPLOYED: Final = ("REVIEW_IN_PROGRESS", "DELETE_COMPLETE")
 """A stack is `REVIEW_IN_PROGRESS` while it has only a change set, as after a preview."""
 _CONCURRENCY: Final = 4
+_JSON_STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*"')
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,6 +39,7 @@ class StackChange:
         new: The template to deploy. It is empty if the stack will be deleted.
         status: The deployed stack's status, or "" if there is none.
         error: Why the deployed template could not be read, or "".
+        has_lost_characters: AWS returned `?` for some characters, which are assumed to be unchanged.
     """
 
     name: str
@@ -44,11 +47,13 @@ class StackChange:
     deployed: Template = field(default_factory=dict)
     status: str = ""
     error: str = ""
+    has_lost_characters: bool = False
 
     @property
     def is_unchanged(self) -> bool:
         """Whether the deploy is known to leave the stack as it is."""
-        return not (self.error or self._is_unfinished or self.deployed != self.new)
+        is_known = not (self.error or self._is_unfinished or self.has_lost_characters)
+        return is_known and self.deployed == self.new
 
     @property
     def _is_unfinished(self) -> bool:
@@ -88,6 +93,8 @@ class StackChange:
             parts.append("only its outputs, parameters or description change")
         if self._is_unfinished:
             parts.append(f"it is {self.status}, so its resources may differ from its template")
+        if self.has_lost_characters:
+            parts.append("AWS does not return its non-ASCII characters, so a change of those is not shown")
         return ", ".join(parts)
 
 
@@ -168,7 +175,25 @@ def _read_stack(client: Any, name: str, new: Template, passed: Iterable[str]) ->
         return StackChange(name=name, new=new, error="it is not JSON, so `make deploy` did not write it")
     values = {entry["ParameterKey"]: entry.get("ParameterValue", "") for entry in stack.get("Parameters", [])}
     _add_values(template, {key: values[key] for key in passed if key in values})
-    return StackChange(name=name, new=new, deployed=template, status=status)
+    restored = _restore_characters(template, new)
+    return StackChange(
+        name=name, new=new, deployed=restored, status=status, has_lost_characters=restored != template
+    )
+
+
+def _restore_characters(deployed: Template, new: Template) -> Template:
+    """Return `deployed` with `München` for `M?nchen`, if `new` has that text.
+
+    GetTemplate returns `?` for each non-ASCII character (cloudformation-coverage-roadmap#814). One such tag
+    would otherwise seem to change every resource.
+    """
+    originals = {}
+    for text in _JSON_STRING.findall(json.dumps(new, ensure_ascii=False)):
+        if not text.isascii():
+            originals[text.encode("ascii", "replace").decode()] = text
+    body = json.dumps(deployed, ensure_ascii=False)
+    restored: Template = json.loads(_JSON_STRING.sub(lambda match: originals.get(match[0], match[0]), body))
+    return restored
 
 
 def _add_values(template: Template, values: Mapping[str, str]) -> None:

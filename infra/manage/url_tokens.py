@@ -17,6 +17,8 @@ from .template_changes import StackChange, Template, list_resources, list_variab
 _URL: Final = re.compile(r"https://(?:[^/?#]*@)?(?P<host>[^/?#:]*)[^/?#]*(?P<rest>.*)", re.DOTALL)
 _PLAIN_LABEL: Final = re.compile(r"[a-z]{1,12}")
 """A label of a host name that is a word, unlike the random first label of a Lambda function URL."""
+_UNKNOWN_FORMS: Final = ((r"https:----\S+", "https:----<token>"), (r"(?<=\w)https[A-Za-z0-9]+", "<token>"))
+"""Any subscription's construct path and logical id. The CDK prints them when it deletes the subscription."""
 _MIN_TOKEN_LENGTH: Final = 8
 _ID_PREFIX_LENGTH: Final = 100
 """The CDK cuts a logical id at 255 characters, so an id may have only the start of a long URL."""
@@ -36,6 +38,8 @@ class TokenMask:
         forms = [form for number, url in enumerate(urls, 1) for form in _list_forms(url, f"<token {number}>")]
         # The longest form comes first, because one URL can be the start of another.
         forms.sort(key=lambda form: len(form[0]), reverse=True)
+        if any(change.error for change in changes):
+            forms += _UNKNOWN_FORMS
         self._replacements = [replacement for _, replacement in forms]
         self._pattern = re.compile("|".join(f"({pattern})" for pattern, _ in forms))
 
@@ -62,7 +66,8 @@ def _list_forms(url: str, label: str) -> Iterator[tuple[str, str]]:
     """Yield a regular expression for each way in which a URL is written, and what replaces it."""
     parts = _URL.fullmatch(url)
     assert parts  # noqa: S101 - every text that starts with https:// matches
-    masked = f"https://{_mask_host(parts['host'])}/{label}"
+    host = _mask_host(parts["host"], has_no_path=not parts["rest"].strip("/"))
+    masked = f"https://{host}/{label}"
     forms = {url: masked, url.replace("/", "--"): masked.replace("/", "--")}
     if len(parts["rest"]) >= _MIN_TOKEN_LENGTH:
         # SNS masks a URL's password when it quotes the URL, and leaves the rest.
@@ -75,10 +80,10 @@ def _list_forms(url: str, label: str) -> Iterator[tuple[str, str]]:
     yield f"{in_logical_id}[A-Za-z0-9]*", label
 
 
-def _mask_host(host: str) -> str:
-    """Keep the domain, which tells the reader who gets the messages."""
+def _mask_host(host: str, *, has_no_path: bool) -> str:
+    """Keep the domain, which tells the reader who gets the messages. Without a path, keep no subdomain."""
     labels = host.split(".")
     for index, label in enumerate(labels[:-2]):
-        if not _PLAIN_LABEL.fullmatch(label):
+        if has_no_path or not _PLAIN_LABEL.fullmatch(label):
             labels[index] = "***"
     return ".".join(labels)

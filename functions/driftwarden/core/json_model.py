@@ -24,7 +24,8 @@ _EXPECTED_TIMESTAMP: Final = "expected a timestamp such as 2025-01-31T08:15:00Z"
 @lru_cache(maxsize=256)  # The findings of a stack have only a few different times.
 def _parse_exactly(text: str) -> datetime:
     time = parse_timestamp(text)
-    if format_timestamp(time) != text:
+    # The offset is checked first, because converting the year 1 or 9999 to UTC can overflow.
+    if time.utcoffset() or format_timestamp(time) != text:
         raise ValueError(_EXPECTED_TIMESTAMP)
     return time
 

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import json
 import re
+import tomllib
 from collections.abc import Mapping
 from copy import deepcopy
 from typing import Any
 
 import boto3
+import click
 import pytest
 from click.testing import Result
 from moto.cloudformation.models import cloudformation_backends
 
+from driftwarden.aws.clients import Clients
+from infra.config.models import DeploymentConfig
+from infra.manage.cdk_cli import CdkCli
+from infra.manage.commands import DeployOptions, run_deploy
 from infra.manage.notable_changes import list_notable_changes
 from infra.manage.template_changes import StackChange
 from infra.manage.url_tokens import TokenMask
@@ -208,6 +214,34 @@ class TestQuestion:
         assert (QUESTION in result.output, "turned on for this account" in result.output) == (asks, asks)
         assert "--parameters=Driftwarden:HubReverts=yes" in deploy.commands["deploy"]
 
+    @pytest.mark.parametrize("arguments", [["--tags", "team=shop"], ["--role-arn=arn"]])
+    def test_option_that_changes_stacks_needs_an_answer(
+        self, installed: Deploy, arguments: list[str]
+    ) -> None:
+        output = installed.run(*arguments, config=CURRENT, answers="no\n").output
+        assert f"The option {arguments[0].partition('=')[0]} can change the stacks too" in output
+        assert "deploy" not in installed.commands
+
+    def test_characters_that_aws_does_not_return_are_no_change_but_need_an_answer(
+        self, installed: Deploy, current: Templates
+    ) -> None:
+        tag = '"Key": "application", "Value": '
+        installed.templates = edit(current, f'{tag}"driftwarden"', f'{tag}"München"')
+        for name, template in edit(current, f'{tag}"driftwarden"', f'{tag}"M?nchen"').items():
+            get_stack(name).template = json.dumps(template)
+        output = installed.run(config=CURRENT, answers="no\n").output
+        assert "Driftwarden: AWS does not return its non-ASCII characters" in output
+        assert (QUESTION in output, (installed.folder / "changes.diff").read_text()) == (True, "")
+
+    def test_closed_stdin_names_yes(
+        self, installed: Deploy, old_copy: Templates, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        installed.templates = old_copy
+        monkeypatch.setattr("sys.stdin", None)
+        options = DeployOptions(context={}, assembly=installed.folder)
+        with pytest.raises(click.ClickException, match="ARGS=--yes"):
+            run_deploy(CdkCli(Clients()), DeploymentConfig.model_validate(tomllib.loads(OLD_COPY)), options)
+
     def test_first_deploy_is_not_called_an_update(self, deploy: Deploy, current: Templates) -> None:
         put_version("30")
         boto3.client("cloudformation").delete_stack(StackName="Driftwarden")
@@ -272,6 +306,15 @@ class TestNotableChanges:
         (sentence,) = compare(json.loads(text), after)
         assert re.fullmatch(r"Reverts are turned on for stack Stackx+\d+ \(us-east-1\)\.", sentence)
 
+    def test_reverts_in_another_unit_of_a_fleet(self, tmp_path_factory: pytest.TempPathFactory) -> None:
+        fleet = 'name = "all"\norganization_id = "o-a1b2c3d4e5"\nrevert = true\n'
+        fleet += 'revert_units = ["ou-ab12-testing1"]'
+        before = build_templates(tmp_path_factory, "one-unit", f"[[fleets]]\n{fleet}")
+        assert compare(before, edit(before, "ou-ab12-testing1", "r-ab12")) == [
+            "Reverts may cover more stacks of fleet all, because its `revert_units` changes from "
+            "['ou-ab12-testing1'] to ['r-ab12']."
+        ]
+
     def test_settings_that_are_too_large_to_compare_are_named(
         self, tmp_path_factory: pytest.TempPathFactory, current: Templates
     ) -> None:
@@ -318,6 +361,27 @@ class TestTokens:
         output = installed.run(config=CURRENT).output
         assert (output.count("CREATE_FAILED"), "planted" in output.lower()) == (2, False)
         assert {"--no-ci", "--progress=errors-only"} <= set(installed.commands["deploy"])
+
+    def test_of_an_unreadable_template_are_masked_in_the_output_of_the_cdk(
+        self, installed: Deploy, current: Templates, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        Requests(monkeypatch).fail = lambda name, *_: name == "GetTemplate" and deny(name)
+        installed.templates = {"Driftwarden": {"Resources": {}}}
+        installed.progress = [
+            f"DELETE_FAILED | {item['Metadata']['aws:cdk:path']} ({key})\n"
+            for key, item in current["Driftwarden"]["Resources"].items()
+            if key.startswith("UrgentTopichttps")
+        ]
+        output = installed.run("--yes").output
+        assert (output.count("DELETE_FAILED"), "planted" in output.lower()) == (2, False)
+
+    def test_in_a_host_name(self) -> None:
+        subscription = {
+            "Type": "AWS::SNS::Subscription",
+            "Properties": {"Endpoint": "https://planted.acme.io/"},
+        }
+        mask = TokenMask([StackChange(name="Driftwarden", new={"Resources": {"Hook": subscription}})])
+        assert mask.apply("https://planted.acme.io/") == "https://***.acme.io/<token 1>"
 
     @pytest.mark.parametrize("tokens", [["Planted", "Planted-more"], ['Plan"ted\\é']])
     def test_unusual_urls(self, tokens: list[str]) -> None:

@@ -24,15 +24,8 @@ def convert_to_utc(value: datetime) -> datetime:
 
 
 def normalize_time(value: datetime) -> datetime:
-    """Return a time in UTC and in whole seconds, so that it equals its stored form.
-
-    Raises:
-        ValueError: In UTC, the time is outside the years 1 to 9999.
-    """
-    try:
-        return convert_to_utc(value).replace(microsecond=0)
-    except OverflowError as error:  # Pydantic reports only a ValueError as an invalid field.
-        raise ValueError("the time is out of range") from error
+    """Return a time in UTC and in whole seconds, so that it equals its stored form."""
+    return convert_to_utc(value).replace(microsecond=0)
 
 
 def get_current_time() -> datetime:
