@@ -50,6 +50,16 @@ def test_approved_revert_waits_for_a_deploy_and_then_notices_its_change(
     assert gate.calls.writes == []
 
 
+def test_approval_survives_a_stack_update_that_leaves_its_values_alone(
+    gate: GateHarness, cfn: FakeCloudFormation
+) -> None:
+    plan = gate.approved()
+    deploy(gate, cfn, 45, outputs={"Release": "2"})
+
+    assert gate.execute(plan)["results"] == {"reverted": 1}
+    assert len(gate.calls.writes) == 1
+
+
 @pytest.mark.parametrize("fields", [{"source": "cdkd"}, {"stack": "cfn.Shop"}])
 def test_permission_to_revert_does_not_extend_to_the_other_source(
     gate: GateHarness, cfn: FakeCloudFormation, fields: dict[str, str]
