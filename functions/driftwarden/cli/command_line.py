@@ -80,9 +80,12 @@ def advise_on_command(arguments: Sequence[str]) -> str:
 
 
 def advise_on_option(command: click.Command, option: str) -> str:
-    """Return what to use instead of an option that the AWS CLI has and this command lacks, or ""."""
-    if option == "--region":
-        return advise_on_region(command)
+    """Return what to use instead of an option that other commands have and this command lacks, or ""."""
+    if option in ("--yes", "-y") and command.name == "approve":
+        return (
+            "Nothing was approved. Run it again without that option. It asks for confirmation only in a "
+            "terminal, so a script approves without a question."
+        )
     if option in ("--output", "-o", "--format") and _has_option(command, "--json"):
         return "For JSON, use --json."
     return ""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from driftwarden.cli.command_line import advise_on_region
 from driftwarden.core.errors import DriftwardenError, summarize_error
 
 if TYPE_CHECKING:
@@ -36,11 +37,16 @@ class Invocation:
         self._printed: set[str] = set()
         self._clients: dict[tuple[str | None, str | None], Clients] = {}
 
-    def get_clients(self, profile: str | None, region: str | None = None) -> Clients:
-        """Return the clients of a profile. Commands share them, so that it asks for one MFA code."""
+    def get_clients(self, profile: str | None, region: str | None) -> Clients:
+        """Return the clients of a profile. Commands share them, so that it asks for one MFA code.
+
+        `region` is the value of the deprecated `--region`. It replaces the default region, with a warning.
+        """
         from driftwarden.aws.clients import Clients
 
         if (profile, region) not in self._clients:
+            if region:
+                self.warn(f"--region is deprecated. {advise_on_region(click.get_current_context().command)}")
             self._clients[profile, region] = Clients(profile=profile, region=region)
         return self._clients[profile, region]
 

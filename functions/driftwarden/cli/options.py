@@ -90,6 +90,7 @@ class DeploymentOptions:
 
     deployment: str
     profile: str | None
+    region: str | None
     as_json: bool
 
 
@@ -308,7 +309,10 @@ source_option = click.option(
     "if you name a state bucket.",
 )
 
-_profile_option = click.option("--profile", metavar="NAME", help="AWS profile to use.")
+_client_options = _combine_options(
+    click.option("--profile", metavar="NAME", help="AWS profile to use."),
+    click.option("--region", hidden=True),
+)
 
 connection_options = _combine_options(
     click.option(
@@ -317,14 +321,13 @@ connection_options = _combine_options(
         help="S3 bucket with the accepted values and the ignore rules. Default: the Driftwarden "
         "deployment's bucket.",
     ),
-    _profile_option,
+    _client_options,
     click.option(
         "--role-arn",
         envvar="CDKD_ROLE_ARN",
         metavar="ARN",
         help="IAM role to assume. It can be in another account.",
     ),
-    click.option("--region", hidden=True),
     click.option(
         "--verbose",
         is_flag=True,
@@ -357,7 +360,7 @@ deployment_option = click.option(
 
 deployment_options = _combine_options(
     deployment_option,
-    _profile_option,
+    _client_options,
     json_option,
 )
 

@@ -13,7 +13,6 @@ import click
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.cdk_json import read_state_bucket
-from driftwarden.cli.command_line import advise_on_region
 from driftwarden.cli.deployment_lookup import DeploymentLookup
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import (
@@ -120,8 +119,6 @@ def create_session(
     click.get_current_context().call_on_close(out.print_deferred_notes)
     if options.verbose:
         out.enable_debug_logging()
-    if options.region:
-        out.warn(f"--region is deprecated. {advise_on_region(click.get_current_context().command)}")
 
     file_bucket = None
     if not options.state_bucket and options.source is not SourceKind.CLOUDFORMATION:

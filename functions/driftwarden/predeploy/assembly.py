@@ -7,6 +7,7 @@ package `@aws-cdk/cloud-assembly-schema`.
 
 from __future__ import annotations
 
+import glob
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -205,6 +206,15 @@ def select_new_stacks(stacks: Sequence[NewStack], patterns: Sequence[str]) -> li
                 unvisited |= set(stack.dependencies) - selected
                 selected.update(stack.dependencies)
     return [stack for stack in stacks if stack.display_name in selected]
+
+
+def build_pattern(stack: NewStack, stacks: Sequence[NewStack]) -> str:
+    """Return a pattern for the stack's stage, such as `Prod/*`, or only for the stack if accounts differ."""
+    stage, _, _ = stack.display_name.rpartition("/")
+    pattern = f"{glob.escape(stage)}/*"
+    if stage and all(other.account == stack.account for other in stacks if _matches(other, pattern)):
+        return pattern
+    return glob.escape(stack.display_name)
 
 
 def _iter_stacks(directory: _Directory, artifacts: Mapping[str, _Artifact]) -> Iterator[NewStack]:

@@ -819,6 +819,42 @@ def test_cdk_app_gets_advice(shop: Shop) -> None:
     assert 'set Tags.team to: "orders"' in output
 
 
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        *(f"Shop --template app.{suffix}" for suffix in ("py", "ts", "js", "mjs", "java", "cs", "go")),
+        "Shop --template cdk.json",
+        "--template app.py",
+        "Shop lib/shop.ts",
+        "app.py Shop",
+    ],
+)
+def test_cdk_source_file_gets_the_steps_for_a_cdk_app(account: Account, arguments: str) -> None:
+    result = account.run("keep", *arguments.split())
+    assert (result.status, "Run `cdk synth`" in result.err) == (1, True)
+    assert "`driftwarden keep STACK` there, without --template" in result.err
+
+
+@pytest.mark.parametrize("template", ["build", "build/Shop.template.json"])
+def test_synthesized_template_without_path_metadata_is_not_changed(shop: Shop, template: str) -> None:
+    text = json.dumps(shop.deploy(queue("DelaySeconds: 5")).template)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    Path("build").mkdir()
+    Path("build/cdk.out").write_text('{"version": "36.0.0"}')
+    (file := Path("build/Shop.template.json")).write_text(text)
+    result = shop.account.run("keep", "Shop", "--template", template, "--write")
+    assert (result.status, file.read_text()) == (0, text)
+    assert "set DelaySeconds to: 9\nChange the CDK app" in result.out
+
+
+def test_handwritten_template_beside_a_cdk_app_is_changed(shop: Shop) -> None:
+    shop.deploy(queue("DelaySeconds: 5"))
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    Path("cdk.out").mkdir()
+    Path("cdk.out/cdk.out").write_text('{"version": "36.0.0"}')
+    assert shop.keep() == ["-DelaySeconds: 5", "+DelaySeconds: 9"]
+
+
 def test_cdk_advice_has_only_the_change_and_names_constructs(shop: Shop) -> None:
     grant = "{Effect: Allow, Action: ['sqs:SendMessage'], Resource: '*'}"
     shop.deploy(

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.cli.printed_commands import extract_commands
 from tests.support.cli.runner import CliResult
 from tests.support.cloudformation.account import CUSTOM, QUEUE, STUBS, TRUST, UNKNOWN_VALUE, Account
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
@@ -385,6 +386,32 @@ def test_stage_stacks_are_selected_by_path_and_a_new_stack_passes(
     assert get_outcome(account.run("predeploy", "cdk.out", "Prod/*", "--json")) == (1, ["mayBeOverwritten"])
     foreign = account.run("predeploy", "cdk.out", "Test/*")
     assert (foreign.status, "belongs to account 999999999999" in foreign.out) == (2, True)
+
+
+def test_app_with_several_accounts_gets_a_command_for_each(account: Account, edited: FakeStack) -> None:
+    template = change(edited, VisibilityTimeout=90) | {"Parameters": {"Token": {"Type": "String"}}}
+    write_assembly(Path("cdk.out"), {"Pipeline": template}, account="888888888888", stages=["Prod", "Test"])
+    write_assembly(Path("cdk.out/Prod"), {"Prod/Shop": change(edited, VisibilityTimeout=90)})
+    write_assembly(Path("cdk.out/Test"), {"Test/Shop": template}, account="999999999999")
+    options = ("--source=cloudformation", "--parameters", "Token=maple9Lantern4quay")
+
+    result = account.run("predeploy", "cdk.out", *options)
+    pipeline, prod, test = extract_commands(result.out)
+    assert (result.status, "maple9Lantern4quay" in result.output) == (2, False)
+    assert (pipeline, test) == (["predeploy", "cdk.out", "Pipeline"], ["predeploy", "cdk.out", "Test/*"])
+    assert prod == ["predeploy", "cdk.out", "Prod/*", "--source=cloudformation"]
+    assert get_outcome(account.run(*prod, "--json")) == (0, ["adopted"])
+
+    as_json = account.run("predeploy", "cdk.out", "--json")
+    assert (as_json.reports["exitStatus"], len(extract_commands(as_json.err))) == (2, 3)
+    assert "several accounts" not in account.run("predeploy", "cdk.out/Prod").output
+
+
+def test_stage_with_several_accounts_is_selected_by_stack(account: Account, edited: FakeStack) -> None:
+    write_assembly(Path("cdk.out"), {"Prod[1]/Shop": change(edited)}, stages=["Other"])
+    write_assembly(Path("cdk.out/Other"), {"Prod[1]/Dns": change(edited)}, account="999999999999")
+    own, _ = extract_commands(account.run("predeploy", "cdk.out").out)
+    assert get_outcome(account.run(*own, "--json")) == (0, ["stays"])
 
 
 def test_name_taken_from_a_file_is_never_a_new_stack(account: Account, edited: FakeStack) -> None:

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import click
 import pytest
+from botocore.client import BaseClient
 
 from driftwarden.cli.command_line import move_leading_options
 from driftwarden.cli.program import program
-from tests.support.cli.runner import invoke_cli
+from tests.support.cli.runner import invoke_cli, use_fake_credentials
 
 ID = "022bb9bfc733-95bb9161abb3197d21bb9606"
 PLAN = "1906bbc49a36"
@@ -92,8 +93,8 @@ def test_mistyped_command_is_not_taken_for_a_stack(capsys: pytest.CaptureFixture
         ("banana", "Its commands are: drift, explain,"),
         ("compar", "Its commands are:"),
         ("rules banana", "Its commands are: show, validate, store."),
-        ("scan --region eu-west-1", "has no option --region. Use --stack-region"),
-        ("doctor --region eu-west-1", "has no option --region. Set AWS_REGION"),
+        (f"revert approve {PLAN} --yes", "asks for confirmation only in a terminal"),
+        (f"revert approve -y {PLAN}", "asks for confirmation only in a terminal"),
         ("doctor --output json", "has no option --output. For JSON, use --json."),
     ],
 )
@@ -119,6 +120,45 @@ def test_format_is_not_taken_for_an_output_file(
     capsys: pytest.CaptureFixture[str], typed: str, advice: str
 ) -> None:
     assert advice in invoke_cli(capsys, *typed.split()).err
+
+
+@pytest.mark.parametrize(
+    ("typed", "advice"),
+    [
+        ("drift Shop", "Use --stack-region"),
+        ("status", "Use --stack-region"),
+        ("scan", "Use --stack-region"),
+        ("doctor", "Set AWS_REGION"),
+        ("rules show", "Set AWS_REGION"),
+        ("revert request Shop --reason undo", "Use --stack-region"),
+        ("revert list", "Set AWS_REGION"),
+        (f"revert approve {PLAN} --reason fine", "Set AWS_REGION"),
+    ],
+)
+def test_deprecated_region_sets_the_default_region_with_a_warning(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, typed: str, advice: str
+) -> None:
+    regions = []
+
+    def stop_at_first_request(client: BaseClient, *_: object) -> None:
+        regions.append(client.meta.region_name)
+        raise KeyboardInterrupt
+
+    use_fake_credentials(monkeypatch, "us-east-1")
+    monkeypatch.setattr(BaseClient, "_make_api_call", stop_at_first_request)
+    result = invoke_cli(capsys, *typed.split(), "--region", "eu-west-1")
+
+    assert result.err.count(f"warning: --region is deprecated. {advice}") == 1
+    assert set(regions) == {"eu-west-1"}
+
+
+def test_every_command_with_a_profile_has_a_hidden_region() -> None:
+    commands: list[click.Command] = [program]
+    for command in commands:
+        if isinstance(command, click.Group):
+            commands += command.commands.values()
+        hidden = {item.name: item.hidden for item in command.params if isinstance(item, click.Option)}
+        assert hidden.get("region", False) == ("profile" in hidden), command.name
 
 
 def test_output_file_can_have_the_name_of_a_format() -> None:

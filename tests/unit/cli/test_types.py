@@ -9,6 +9,13 @@ from driftwarden.resources.registry import list_types
 from scripts.generate import type_reference
 from tests.support.cli.stacks import CliRunner
 
+CUSTOM_TYPES = [
+    "Custom::AmplifyDynamoDBTable",
+    "Custom::ImportedAmplifyDynamoDBTable",
+    "Custom::LogRetention",
+    "Custom::VpcRestrictDefaultSG",
+]
+
 
 def test_shows_operations_and_iam_actions(run: CliRunner) -> None:
     text = run("types", "AWS::SQS::Queue").out
@@ -51,7 +58,13 @@ def test_rejects_invalid_type_name(run: CliRunner, name: str) -> None:
 
 def test_lists_all_types_by_default(run: CliRunner) -> None:
     names = [line for line in run("types").out.splitlines() if not line.startswith(" ")]
-    assert names == [spec.name for spec in list_types()]
+    assert names == [spec.name for spec in list_types()] + CUSTOM_TYPES
+
+
+@pytest.mark.parametrize("name", CUSTOM_TYPES)
+def test_custom_resource_that_is_compared_is_supported(run: CliRunner, name: str) -> None:
+    result = run("types", name)
+    assert (result.status, result.out.startswith(f"{name}\n  supported\n  read by ")) == (0, True)
 
 
 def test_read_and_unread_properties_are_disjoint() -> None:

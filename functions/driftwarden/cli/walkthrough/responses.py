@@ -123,9 +123,9 @@ def _list_alternatives(
 
 
 def _format_request(gate: str, ids: Sequence[str], reason: str) -> str:
-    """`revert request` addresses only the deployment, so `--profile` is the only option to repeat."""
+    """`revert request` addresses only the deployment, so it lacks the options that select stacks."""
     command = format_revert_request(gate, *ids, reason=reason)
-    return shlex.join((*shlex.split(command), *list_scan_arguments(["profile"])))
+    return shlex.join((*shlex.split(command), *list_scan_arguments(["profile", "region"])))
 
 
 def _format_keep(commands: StackCommands, finding: Finding, template: str) -> str:

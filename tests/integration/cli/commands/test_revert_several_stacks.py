@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from types import SimpleNamespace
 
 import pytest
 
@@ -78,6 +79,29 @@ def test_cut_off_finding_id_or_unknown_plan_id_sends_nothing(empty: MemoryDeploy
     assert (run("revert", "request", ids[0], ids[1][:-4], *REASON).status, empty.list_inputs()) == (1, [])
     result = run("revert", "approve", *request_plans(*ids), "0123456789ab", *REASON)
     assert (result.status, list_decisions(empty)) == (1, [])
+
+
+def test_yes_approves_nothing_and_a_script_does_not_need_it(empty: MemoryDeployment, ids: list[str]) -> None:
+    (plan, *_) = request_plans(*ids)
+    assert (run("revert", "approve", plan, *REASON, "--yes").status, list_decisions(empty)) == (1, [])
+    assert "--yes" not in run("revert", "approve", "--help").out
+    assert (run("revert", "approve", plan, *REASON).status, list_decisions(empty)) == (0, [(plan, 1)])
+
+
+def test_end_of_input_approves_nothing_and_does_not_recommend_yes(
+    empty: MemoryDeployment, ids: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plans = request_plans(*ids)
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(isatty=lambda: True, readline=lambda: ""))
+    result = run("revert", "approve", *plans, *REASON)
+    assert (result.status, list_decisions(empty)) == (1, [])
+    assert ("No decision was sent" in result.err, "--yes" in result.err) == (True, False)
+
+
+def test_printed_commands_repeat_the_deprecated_region(ids: list[str]) -> None:
+    commands = extract_commands(run("revert", "request", *ids, *REASON, "--region", REGION).out)
+    assert {tuple(command[-2:]) for command in commands} == {("--region", REGION)}
+    assert run(*commands[-1]).status == 0
 
 
 @pytest.mark.parametrize(("answers", "approved"), [("yn", [1, 2]), ("ny", [0])])

@@ -31,7 +31,8 @@ _MAX_SCHEMA_AGE_DAYS: Final = 90
 
 def run_doctor(options: DoctorOptions) -> int:
     """Run and print all checks, and return the exit code."""
-    checks = run_checks(Clients(profile=options.profile), options.deployment, send_test=options.send_test)
+    clients = get_invocation().get_clients(options.profile, options.region)
+    checks = run_checks(clients, options.deployment, send_test=options.send_test)
     return _print_checks(checks, get_invocation().create_output(json=options.as_json))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from dataclasses import dataclass
 from pathlib import Path
@@ -22,6 +23,7 @@ from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import is_finding_id
 
 _TEMPLATE_SUFFIXES: Final = (".yaml", ".yml", ".json", ".template", ".out")
+_CDK_SOURCE: Final = re.compile(r"cdk\.json|.+\.(?:[cm]?[jt]s|py|java|kt|cs|fs|go)")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,6 +47,16 @@ class KeepOptions(ScannerDataOptions):
         return self.only
 
 
+def _refuse_cdk_source(file: Path | None) -> Path | None:
+    if file and _CDK_SOURCE.fullmatch(file.name):
+        raise UsageError(
+            f"{file} is not a template, and `keep` cannot change a CDK app's code. Run `cdk synth` in the "
+            "app's folder, and then `driftwarden keep STACK` there, without --template. That prints the "
+            "construct and the value to set."
+        )
+    return file
+
+
 @click.command(
     cls=SectionedCommand,
     context_settings={"allow_extra_args": True},
@@ -62,6 +74,7 @@ class KeepOptions(ScannerDataOptions):
 @click.option(
     "--template",
     type=click.Path(path_type=Path),
+    callback=lambda _context, _parameter, file: _refuse_cdk_source(file),
     metavar="FILE",
     help="The stack's CloudFormation or SAM template, or the output of `cdk synth`. Default: cdk.out.",
 )
@@ -96,7 +109,9 @@ def keep(options: KeepOptions) -> int:
 
 
 def _advise_on_arguments(stack: str, second: str) -> str:
-    """Return the error for `keep Shop FILE`, `keep FILE Shop` or `keep Shop ID`."""
+    """Return the error for `keep Shop FILE`, `keep FILE Shop` or `keep Shop ID`. Raises it for CDK code."""
+    for argument in (stack, second):
+        _refuse_cdk_source(Path(argument))
     if _is_file_name(stack):
         stack, second = second, stack
     option = "--template" if _is_file_name(second) else "--only"

@@ -77,7 +77,7 @@ def run_keep(options: KeepOptions) -> int:
     ref = search.select_one(options.stack)
     session = search.open_session(ref.source)
     scanned = _scan_selected(session, ref, options.selectors)
-    is_from_app = is_generated(scanned.details.scanner.state)
+    is_from_app = is_generated(scanned.details.scanner.state) or _is_synthesized(options.template)
 
     source_lines = {}
     diff = ""
@@ -143,6 +143,11 @@ def _read_template(session: CommandSession, file: Path) -> str | None:
     text = read_text(file)
     register_no_echo(parse_template(text), {}, session.redactor)
     return text
+
+
+def _is_synthesized(path: Path | None) -> bool:
+    """Return whether `cdk synth` would overwrite the path. It marks its folders with a file named cdk.out."""
+    return path is not None and (_get_assembly_folder(path) / "cdk.out").is_file()
 
 
 def _get_assembly_folder(path: Path) -> Path:

@@ -5,6 +5,7 @@ The new stacks come from a template file, or from the folder that `cdk synth` wr
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -17,12 +18,21 @@ from driftwarden.cli.lookup.scanner_data import find_reports_bucket
 from driftwarden.cli.lookup.scans import build_scan_settings
 from driftwarden.cli.lookup.stacks import StackSearch
 from driftwarden.cli.lookup.states import load_states
+from driftwarden.cli.options import list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.errors import StateError, StateNotFound, UsageError
+from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_untrusted
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import StackState
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.predeploy.assembly import STACK_NAME, read_assembly, read_template_file, select_new_stacks
+from driftwarden.predeploy.assembly import (
+    STACK_NAME,
+    build_pattern,
+    read_assembly,
+    read_template_file,
+    select_new_stacks,
+)
 from driftwarden.predeploy.change_sets import read_change_set
 from driftwarden.predeploy.check import check_deploy
 from driftwarden.predeploy.formats import format_text, render_json, render_markdown
@@ -48,7 +58,27 @@ def run_predeploy(options: PredeployOptions) -> int:
     region = options.stack_region or session.clients.region
     session = _select_source(session, local, region)
     predictions = _run_check(session, options, local, region)
-    return _print_check(session, options, predictions)
+    status = _print_check(session, options, predictions)
+    if len(options.arguments) == 1:
+        _advise_on_accounts(session, options.arguments[0], local)
+    return status
+
+
+def _advise_on_accounts(session: CommandSession, folder: str, local: Sequence[NewStack]) -> None:
+    """Print a command for each account of an app. They omit `--parameters`, whose values can be secrets."""
+    by_account = group_by(local, lambda new: new.account or session.clients.account_id)
+    if len(by_account) <= 1:
+        return
+    session.out.print_line(
+        "The app deploys to several accounts. Run each command with credentials for its account, and add "
+        "your other options."
+    )
+    for account, stacks in by_account.items():
+        patterns = sorted({build_pattern(new, local) for new in stacks})
+        words = ["driftwarden", "predeploy", folder, *patterns, *list_scan_arguments(["stack_region"])]
+        if account == session.clients.account_id:
+            words += session.scan_arguments
+        session.out.print_lines([StyledLine(f"  Account {account}: {shlex.join(words)}", may_wrap=False)])
 
 
 def _select_source(session: CommandSession, local: Sequence[NewStack], region: str) -> CommandSession:

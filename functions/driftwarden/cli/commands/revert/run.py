@@ -115,7 +115,7 @@ def approve_plans(options: ApprovalOptions) -> int:
 
     for line in render_plan_status(plan_status):
         gate.out.print_line(line)
-    if sys.stdin.isatty() and not gate.out.confirm("Approve this plan?"):
+    if not gate.confirm("Approve this plan?"):
         gate.out.print_line(_DECLINED)
         return FAILED
     gate.print_result(_send_approval(gate, options, plan_status), [])
@@ -126,11 +126,7 @@ def _approve_several(gate: _GateSession, options: ApprovalOptions, plans: dict[s
     for plan_status in plans.values():
         for line in (*render_plan_status(plan_status), ""):
             gate.out.print_line(line)
-    confirmed = set(plans)
-    if sys.stdin.isatty():
-        confirmed = {
-            key for question, ids in _list_questions(plans) if gate.out.confirm(question) for key in ids
-        }
+    confirmed = {key for question, ids in _list_questions(plans) if gate.confirm(question) for key in ids}
 
     responses = []
     for plan_id, plan_status in plans.items():
@@ -199,10 +195,17 @@ class _GateSession:
     """The client of the deployment's gate, and the command's output."""
 
     def __init__(self, options: DeploymentOptions) -> None:
-        clients = get_invocation().get_clients(options.profile)
+        clients = get_invocation().get_clients(options.profile, options.region)
         self.out = get_invocation().create_output(json=options.as_json)
         self.client = ApprovalClient.from_deployment(clients, options.deployment, self.out.print_note)
         self.caller_region = clients.region
+
+    def confirm(self, question: str) -> bool:
+        """Ask in a terminal, and otherwise return True. Raises UsageError at the end of the input."""
+        try:
+            return not sys.stdin.isatty() or self.out.confirm(question)
+        except UsageError:  # Its message recommends --yes, which `revert approve` does not have.
+            raise UsageError(_DECLINED) from None
 
     def print_result(self, value: object, lines: Iterable[str]) -> None:
         """Print `value` with `--json`, and otherwise the lines."""
@@ -258,6 +261,8 @@ def _format_command(options: DeploymentOptions, *words: str) -> str:
     arguments = ["revert", *words]
     if options.profile:
         arguments += ["--profile", options.profile]
+    if options.region:
+        arguments += ["--region", options.region]
     return format_cli_command(options.deployment, *arguments)
 
 

@@ -17,7 +17,6 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final
 
-from driftwarden.aws.clients import Clients
 from driftwarden.cli.commands.scan import ScanOptions
 from driftwarden.cli.commands.scan.alerts import UNCONFIRMED, describe_alert
 from driftwarden.cli.deployment_lookup import DeploymentLookup
@@ -70,7 +69,8 @@ def run_scan(options: ScanOptions) -> int:
         UsageError: A name is ambiguous, or matches nothing.
     """
     out = get_invocation().create_output(json=options.as_json)
-    lookup = DeploymentLookup(options.deployment, [Clients(profile=options.profile)], out.print_note)
+    clients = get_invocation().get_clients(options.profile, options.region)
+    lookup = DeploymentLookup(options.deployment, [clients], out.print_note)
     try:
         deployment = lookup.find()
     except DeploymentNotFound as error:

@@ -18,7 +18,7 @@ from driftwarden.remediation.permissions.actions import (
 from driftwarden.remediation.write.update import list_write_operations
 from driftwarden.resources.registry import find_parent_type, find_recreation, get_declaration, list_types
 from driftwarden.resources.schema.store import get_schema, get_schema_date, list_known_types
-from driftwarden.resources.skipped import NESTED_STACK_TYPE, is_skipped
+from driftwarden.resources.skipped import NESTED_STACK_TYPE, WATCHED_CUSTOM_TYPES, is_skipped
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 
@@ -28,7 +28,7 @@ _TYPE_NAME_SEGMENTS: Final = 3
 def print_type_support(names: Sequence[str]) -> None:
     """Print the support of each type. Without names, print that of all declared types."""
     if not names:
-        names = [spec.name for spec in list_types()]
+        names = [spec.name for spec in list_types()] + sorted(WATCHED_CUSTOM_TYPES)
     for name in names:
         click.echo("\n  ".join([name, *format_type_support(name)]))
 
@@ -40,9 +40,9 @@ def format_type_support(name: str) -> Iterator[str]:
         UsageError: The name is malformed or unknown, or the type is never compared.
     """
     segments = name.split("::")
-    if is_skipped(name) or len(segments) != _TYPE_NAME_SEGMENTS or not all(segments):
-        raise UsageError(f"{name} is not a comparable resource type; use a name like AWS::SQS::Queue")
     spec = get_declaration(name)
+    if not spec and (is_skipped(name) or len(segments) != _TYPE_NAME_SEGMENTS or not all(segments)):
+        raise UsageError(f"{name} is not a comparable resource type; use a name like AWS::SQS::Queue")
     schema = get_schema(name)
     parent = find_parent_type(name)
     if not (spec or schema):
