@@ -1,11 +1,16 @@
-"""`make demo`: follow one edit from its alert to a verified revert, on a local AWS emulator."""
+"""`make demo`: follow one edit from its alert to a verified revert, on a local AWS emulator.
+
+It shows what each user sees. On-call gets the SNS alert, a security reviewer reads the JSON report in S3, and
+an operator approves the revert with the input for the Step Functions console.
+"""
 
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import sys
-from collections.abc import Collection
+from functools import partial
 from pathlib import Path
 from textwrap import indent
 from typing import Any, Final
@@ -14,6 +19,7 @@ import click
 
 from driftwarden.gate.documents import RunStatus
 from scripts.demo.cli import run_cli
+from scripts.demo.excerpts import format_excerpt, shorten_links
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.sandbox import STACK, open_ssh, raise_timeout
 from scripts.demo.walkthrough import CheckFailed, Inbox, ProgressPrinter, format_message
@@ -21,10 +27,17 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks, Stack
 from scripts.emulator.server import ROOT, Emulator
+from scripts.polling import poll
 
 _CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
 _CDKD_STACK: Final = "Billing"
-_REPORT_LINES: Final = 12
+_REPORT_KEYS: Final = (
+    *("stack", "exitStatus", "findings"),
+    *("logicalId", "type", "path", "live", "severity", "status"),
+    *("IpProtocol", "FromPort", "ToPort", "CidrIp", "level", "reason", "who", "person", "role"),
+)
+_OPERATOR_FIELDS: Final = {"decidedBy": "carol@example.com", "reason": "SSH must stay closed"}
+_EXECUTION_TIMEOUT_SECONDS: Final = 600
 
 
 class Demo:
@@ -42,8 +55,9 @@ class Demo:
         inbox = Inbox(self._emulator.client("sqs"), deployment.alerts_queue, deployment.approvals_queue)
         alert = self._read_alert(inbox)
         self._read_report(alert["report"]["uri"])
-        plan_id = self._request_revert(inbox, alert["revertRequest"]["findings"])
-        self._approve(inbox, plan_id)
+        self._request_revert(alert["revertRequest"]["findings"])
+        self._approve(inbox)
+        self._read_outcome(inbox)
         self._check_port(group)
         self._save_page(page_folder)
 
@@ -82,12 +96,16 @@ class Demo:
         )
 
     def _read_alert(self, inbox: Inbox) -> dict[str, Any]:
-        self._progress.print_step("The scanners run, and on-call gets an alert for each stack")
+        self._progress.print_step("The scanners run, and on-call gets an SNS alert for each stack")
         self._run_command("scan", STACK, _CDKD_STACK, status=1)
         alert = inbox.wait_for("The first alert", lambda body: body.get("stack") == STACK)
         lesser = inbox.wait_for("The second alert", lambda body: body.get("stack") == _CDKD_STACK)
         self._print_quote(f"Subject: {alert['subject']}\n\n{format_message(alert)}")
         self._print_quote(f"Subject: {lesser['subject']}\n...")
+        self._progress.print_detail(
+            f"\nEach SNS message also has the scan's exit status, here {alert['exitStatus']}.\n"
+            "1 means drift or a failed scan, and 2 means an incomplete scan."
+        )
         if "revertRequest" not in alert:
             raise CheckFailed("The alert offers no revert.")
         return alert
@@ -97,19 +115,48 @@ class Demo:
         bucket, _, key = uri.removeprefix("s3://").partition("/")
         report = json.load(self._emulator.client("s3").get_object(Bucket=bucket, Key=key)["Body"])
         self._progress.print_detail(uri)
-        self._print_quote("\n".join([*json.dumps(report, indent=2).splitlines()[:_REPORT_LINES], "  ..."]))
+        self._print_quote(format_excerpt(report, _REPORT_KEYS))
 
-    def _request_revert(self, inbox: Inbox, ids: list[str]) -> str:
-        self._progress.print_step("On-call pastes the alert's command, and the approvers get the plan")
+    def _request_revert(self, ids: list[str]) -> None:
+        self._progress.print_step("On-call requests a revert, with the alert's command")
         self._run_command("revert", "request", *ids, "--reason", "undo drift")
-        request = self._read_message(inbox, {"approvalRequested"})
-        return str(request["decide"]["approve"]["planId"])
 
-    def _approve(self, inbox: Inbox, plan_id: str) -> None:
-        self._progress.print_step("An operator approves. On AWS, that must be a second person")
-        self._run_command("revert", "approve", plan_id, "--reason", "reviewed")
-        self._progress.print_step("A separate function makes the write, and a new scan verifies it")
-        outcome = self._read_message(inbox, set(RunStatus))
+    def _approve(self, inbox: Inbox) -> None:
+        self._progress.print_step("An operator gets the plan, and approves it in the Step Functions console")
+        request = inbox.wait_for("The approval request", lambda body: body.get("kind") == "approvalRequested")
+        message = format_message(request)
+        self._print_quote(message)
+
+        found = re.search(r"/view/(arn:\S+)\nApprove: (.+)", message)
+        if not found:
+            raise CheckFailed("The approval request has no input for the Step Functions console.")
+        machine, offered_input = found.groups()
+        decision = json.dumps(json.loads(offered_input) | _OPERATOR_FIELDS)
+        self._progress.print_detail(
+            "\nOn AWS, the operator must not be the requester. The emulator has no console, so the demo\n"
+            f"starts {machine.rpartition(':')[2]} through the API, with the Approve input filled in:"
+        )
+        self._print_quote(decision)
+
+        output = self._run_execution(machine, decision)
+        self._progress.print_detail("\nThe execution's output says:")
+        self._print_quote(output["summary"])
+
+    def _run_execution(self, machine: str, execution_input: str) -> dict[str, Any]:
+        """Start a state machine, as the console's Start execution button does, and return its output."""
+        client = self._emulator.client("stepfunctions")
+        arn = client.start_execution(stateMachineArn=machine, input=execution_input)["executionArn"]
+        describe = partial(client.describe_execution, executionArn=arn)
+        poll(lambda: describe()["status"] != "RUNNING", _EXECUTION_TIMEOUT_SECONDS)
+        execution = describe()
+        if execution["status"] != "SUCCEEDED":
+            raise CheckFailed(f"{arn} has the status {execution['status']}. {execution.get('cause', '')}")
+        return dict(json.loads(execution["output"]))
+
+    def _read_outcome(self, inbox: Inbox) -> None:
+        self._progress.print_step("A separate function reverts the edit, and the operator gets the outcome")
+        outcome = inbox.wait_for("The outcome of the revert", lambda body: body.get("kind") in set(RunStatus))
+        self._print_quote(format_message(outcome))
         if outcome["kind"] != RunStatus.REVERTED:
             raise CheckFailed(f"The revert ended as {outcome['kind']}.")
 
@@ -124,13 +171,8 @@ class Demo:
         self._run_command("status", "--format", "html", "-o", f"{folder}/")
         self._progress.print_detail(f"Open {(folder / 'index.html').resolve().as_uri()}")
 
-    def _read_message(self, inbox: Inbox, kinds: Collection[str]) -> dict[str, Any]:
-        body = inbox.wait_for("The message to the approvers", lambda body: body.get("kind") in kinds)
-        self._print_quote(format_message(body))
-        return body
-
     def _print_quote(self, text: str) -> None:
-        self._progress.print_detail("\n" + indent(text.rstrip(), "| ", lambda _: True))
+        self._progress.print_detail("\n" + indent(shorten_links(text).rstrip(), "| ", lambda _: True))
 
     def _run_command(self, *arguments: str, status: int = 0) -> None:
         self._progress.print_detail(f"$ driftwarden {shlex.join(arguments)}")

@@ -1,4 +1,4 @@
-"""`make demo` runs in a terminal, and shows the alert that the README has. `make demo-ui` serves the UI."""
+"""`make demo` runs in a terminal, and shows what each user sees. `make demo-ui` serves the UI."""
 
 from __future__ import annotations
 
@@ -17,6 +17,24 @@ from tests.support.docs.guides import read_blocks
 from tests.support.docs.transcripts import OutputMatcher
 from tests.support.paths import ROOT
 
+REPORT_AND_APPROVAL = """\
+...
+  "exitStatus": 1,
+...
+      "logicalId": "WebGroup",
+...
+      "live": {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"},
+      "severity": {"level": "critical", ...},
+...
+Approve: {"planId": "...", "decision": "approve", "decidedBy": "", "reason": ""}
+...
+{"planId": "...", "decision": "approve", "decidedBy": "carol@example.com", "reason": "SSH must stay closed"}
+The plan ... for stack Webshop is approved...
+...
+Approved ... by carol@example.com (self-reported): "SSH must stay closed"
+...
+"""
+
 
 @pytest.fixture
 def terminal() -> Iterator[int]:
@@ -28,7 +46,9 @@ def terminal() -> Iterator[int]:
     os.close(keyboard)
 
 
-def test_demo_asks_nothing_and_shows_the_alert_of_the_readme(terminal: int, tmp_path: Path) -> None:
+def test_demo_asks_nothing_and_shows_the_alert_the_report_and_the_approval(
+    terminal: int, tmp_path: Path
+) -> None:
     command = [sys.executable, "-m", "scripts.demo", str(tmp_path)]
     result = subprocess.run(
         command, cwd=ROOT, stdin=terminal, capture_output=True, encoding="utf-8", check=False
@@ -36,9 +56,11 @@ def test_demo_asks_nothing_and_shows_the_alert_of_the_readme(terminal: int, tmp_
     assert result.returncode == 0, result.stdout + result.stderr
 
     (sample,) = read_blocks("README.md", "Driftwarden", "text")
-    lines = [*sample.splitlines(), "..."]
+    lines = [*sample.splitlines(), *REPORT_AND_APPROVAL.splitlines()]
     messages = "".join(re.findall(r"^ +\| (.*\n)", result.stdout, re.MULTILINE))
     assert OutputMatcher().match(lines, messages), OutputMatcher().explain_mismatch(lines, messages)
+    assert "exit status, here 1." in result.stdout
+    assert "schemaVersion" not in messages
     assert "make demo-ui" in result.stdout
     assert "VisibilityTimeout" in (tmp_path / "index.html").read_text(encoding="utf-8")
 
