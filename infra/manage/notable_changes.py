@@ -6,6 +6,7 @@ The deployed configuration file is not stored anywhere, so its settings are read
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -45,8 +46,36 @@ def list_notable_changes(changes: Sequence[StackChange]) -> list[str]:
     """
     before = [change.deployed for change in changes if not change.error]
     after = [change.new for change in changes if not change.error]
-    checks = (_compare_boundaries, _compare_reverts, _compare_fleets, _compare_approval, _compare_receivers)
+    checks = (
+        _compare_versions,
+        _compare_boundaries,
+        _compare_reverts,
+        _compare_fleets,
+        _compare_approval,
+        _compare_receivers,
+    )
     return [sentence for check in checks for sentence in check(before, after)]
+
+
+def _compare_versions(before: list[Template], after: list[Template]) -> Iterator[str]:
+    old, new = _read_version(before), _read_version(after)
+    if not old or not new or old == new:
+        return
+    if [*map(int, new.split("."))] > [*map(int, old.split("."))]:
+        yield f"Driftwarden is upgraded from {old} to {new}. Read the upgrade notes in CHANGELOG.md first."
+    else:
+        yield (
+            f"Driftwarden is downgraded from {old} to {new}, which may be unable to read what {old} has "
+            "stored. Answer no, and update your clone."
+        )
+
+
+def _read_version(templates: list[Template]) -> str:
+    """Return the version in the main stack's description, or "" if there is none."""
+    for template in templates:
+        if found := re.search(r", version (\d+\.\d+\.\d+)", str(template.get("Description"))):
+            return found[1]
+    return ""
 
 
 def _compare_boundaries(before: list[Template], after: list[Template]) -> Iterator[str]:

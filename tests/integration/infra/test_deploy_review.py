@@ -16,6 +16,7 @@ from click.testing import Result
 from moto.cloudformation.models import cloudformation_backends
 
 from driftwarden.aws.clients import Clients
+from driftwarden.version import __version__
 from infra.config.models import DeploymentConfig
 from infra.manage.cdk_cli import CdkCli
 from infra.manage.commands import DeployOptions, run_deploy
@@ -273,6 +274,18 @@ class TestNotableChanges:
             "former@acme.io will get alarms, alerts, approval requests.",
             "https://events.pager.io/<token 4> will get urgent alerts.",
         ]
+
+    @pytest.mark.parametrize(
+        ("deployed", "new", "expected"),
+        [
+            ("0.9.0", "0.13.0", "Driftwarden is upgraded from 0.9.0 to 0.13.0. Read the upgrade notes"),
+            ("0.13.1", "0.13.0", "Driftwarden is downgraded from 0.13.1 to 0.13.0, which may be unable"),
+        ],
+    )
+    def test_another_version(self, current: Templates, deployed: str, new: str, expected: str) -> None:
+        before, after = (edit(current, f"version {__version__}", f"version {v}") for v in (deployed, new))
+        (warning,) = compare(before, after)
+        assert warning.startswith(expected)
 
     def test_stricter_settings_are_no_warning(self, current: Templates, old_copy: Templates) -> None:
         assert [text for text in compare(old_copy, current) if " get " not in text] == []
