@@ -540,3 +540,11 @@ def test_patch_of_a_stage_writes_the_method_settings_in_its_path(key: str, effec
     change = Change("ApiGateway::Stage", ("MethodOverrides", key), {"path": key, "metricsEnabled": True})
     patch = {"op": "replace", "path": "/~1orders/GET/metrics/enabled", "value": "true"}
     assert rate(change, "UpdateStage", {"updateStageInput": {"patchOperations": [patch]}}) is effect
+
+
+def test_deleting_block_public_access_turns_off_its_settings_and_changes_nothing_else() -> None:
+    setting = Change("S3::Bucket", ("PublicAccessBlockConfiguration", "BlockPublicAcls"), False, True)
+    request = {"bucketName": "web", "publicAccessBlock": ""}
+    changes = (setting, setting.undo(), STATUS)
+    effects = [rate(change, "DeleteBucketPublicAccessBlock", request) for change in changes]
+    assert effects == [SAME, OTHER, UNRELATED]

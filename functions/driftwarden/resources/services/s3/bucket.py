@@ -38,6 +38,7 @@ from driftwarden.resources.spec.converters import (
     wrap_in,
     wrap_items,
 )
+from driftwarden.resources.spec.logged_values import LoggedValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_list
@@ -166,6 +167,10 @@ BUCKET = ParentType(
     restore="backup:StartRestoreJob, if AWS Backup has a recovery point",
     not_found_codes=("404", "NoSuchBucket"),
     owner_check=OWNER_CHECK,
+    # CloudTrail logs DeletePublicAccessBlock under this name. The request turns off all four settings.
+    logged_values=(
+        LoggedValue("DeleteBucketPublicAccessBlock", "PublicAccessBlockConfiguration", constant="false"),
+    ),
     calls=BUCKET_CALLS,
     batches=(
         BatchRead(
