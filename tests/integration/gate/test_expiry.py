@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.errors import ApprovalExpired, PublishError
-from tests.support.gate.actions import edit_and_scan, get_tags, open_request
+from tests.support.gate.actions import edit_and_scan, get_last_email, get_tags, open_request
 from tests.support.gate.harness import GateHarness, get_id
 
 
@@ -93,6 +93,18 @@ def test_deadline_notification_says_that_the_findings_ended(gate: GateHarness) -
     message = gate.harness.alerts()[-1]["Message"]
     assert "All findings of this request had closed by" in message
     assert "The live value matches the expected value again." in message
+
+
+@pytest.mark.parametrize(("seconds", "is_offered"), [(30, False), (120, True)])
+def test_expired_request_is_offered_again_only_if_its_edit_is_live(
+    gate: GateHarness, seconds: int, is_offered: bool
+) -> None:
+    edit_and_scan(gate, 120)
+    plan = open_request(gate, findings=[get_id("Orders")])
+    edit_and_scan(gate, 30)
+    edit_and_scan(gate, seconds)
+    gate.notify(plan, "expired")
+    assert ("Request it again:" in get_last_email(gate)[1]) is is_offered
 
 
 def test_nothing_is_written_while_the_history_cannot_be_read(gate: GateHarness) -> None:
