@@ -21,7 +21,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.version import __version__
-from driftwarden.wording.description import explain_certainty, shorten_roles
+from driftwarden.wording.description import explain_certainty, shorten_callers, shorten_roles
 from driftwarden.wording.display import format_levels
 from driftwarden.wording.marks import explain_marks
 
@@ -80,6 +80,7 @@ def _get_environment() -> Environment:
     environment.filters["format_number"] = "{:,}".format
     environment.filters["format_time"] = format_time
     environment.filters["format_timestamp"] = format_timestamp
+    environment.filters["shorten_callers"] = shorten_callers
     environment.filters["shorten_roles"] = shorten_roles
     environment.filters["keep_words_whole"] = _keep_words_whole
     environment.filters["style_commands"] = _style_commands
