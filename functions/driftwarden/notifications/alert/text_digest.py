@@ -145,9 +145,13 @@ def _format_edit(lines: Sequence[AlertDigestLine]) -> list[str]:
 def _format_found(lines: Sequence[AlertDigestLine]) -> str:
     """Return `found` and the time or period in which scans saw the changes.
 
-    Without `found`, a time next to a principal's name would be mistaken for the time of the API call.
+    Without `found`, a time next to a principal's name would be mistaken for the time of the API call. Beside
+    an edit that has ended, `found` alone would be mistaken for the time when the edit was found.
     """
-    return f"found {format_period(min(line.first_at for line in lines), max(line.last_at for line in lines))}"
+    period = format_period(min(line.first_at for line in lines), max(line.last_at for line in lines))
+    if lines[0].counts.keys() == {"ended"}:
+        return f"the end was found {period}"
+    return f"found {period}"
 
 
 def _format_ids(lines: Sequence[AlertDigestLine]) -> str:
