@@ -224,7 +224,13 @@ def test_undeclared_value_is_removed_when_its_removal_is_requested(scenario: Sce
 
 def test_reverted_resource_is_verified(scenario: Scenario) -> None:
     (proof,) = scenario.subset.outcome["verification"]["resources"]
-    assert proof == {"logicalId": "Audit", "proof": "inSync", "reason": "", "stalePaths": []}
+    assert proof == {
+        "logicalId": "Audit",
+        "proof": "inSync",
+        "reason": "",
+        "stalePaths": [],
+        "restoredPaths": ["RetentionInDays", "Tags.made"],
+    }
 
 
 def test_approval_request_has_changes_reason_expiry_and_decision_input(scenario: Scenario) -> None:
