@@ -107,6 +107,22 @@ def test_expired_request_is_offered_again_only_if_its_edit_is_live(
     assert ("Request it again:" in get_last_email(gate)[1]) is is_offered
 
 
+def test_expired_request_is_offered_again_if_no_scan_has_seen_its_edit(gate: GateHarness) -> None:
+    gate.drift("Orders")
+    gate.notify(open_request(gate, findings=[get_id("Orders")]), "expired")
+    assert "Request it again:" in get_last_email(gate)[1]
+
+
+def test_expired_request_for_a_whole_stack_is_offered_again_after_its_findings_closed(
+    gate: GateHarness,
+) -> None:
+    edit_and_scan(gate, 120)
+    plan = open_request(gate)
+    edit_and_scan(gate, 30)
+    gate.notify(plan, "expired")
+    assert "To request it again in the console" in get_last_email(gate)[1]
+
+
 def test_nothing_is_written_while_the_history_cannot_be_read(gate: GateHarness) -> None:
     gate.drift()
     plan = gate.approved()
