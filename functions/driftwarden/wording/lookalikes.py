@@ -48,7 +48,7 @@ def find_lookalikes(path: PropertyPath, before: Any, after: Any) -> list[str]:
     for text in (*keys, *old, *new):
         found += filter(_is_foreign_letter, _BESIDE_ASCII_LETTER.findall(text))
     for key in keys:
-        if _fold(key).isascii():
+        if not key.isascii() and _fold(key).isascii():
             found += filter(_is_foreign_letter, key)
     return list(dict.fromkeys(found))
 

@@ -123,8 +123,10 @@ def build_summary(finding: Finding) -> Summary:
         return summary
     change = _select_change(finding)
     severity = finding.severity
+    ending = _build_ending(change)
     summary = Summary.from_tenses(
-        _describe_fields(finding, change, is_past=False), _describe_fields(finding, change, is_past=True)
+        _describe_leading_change(finding, change, is_past=False) + ending,
+        _describe_leading_change(finding, change, is_past=True) + ending,
     )
     rule_title = _get_rule_title(severity, finding.path)
     if rule_title and (change.is_nested or _needs_rule_title(severity)):
@@ -132,13 +134,18 @@ def build_summary(finding: Finding) -> Summary:
     return summary
 
 
-def _describe_fields(finding: Finding, change: _Change, *, is_past: bool) -> str:
-    """Describe the leading change, and count the other fields."""
+def _describe_leading_change(finding: Finding, change: _Change, *, is_past: bool) -> str:
     text = _describe_change(change, finding.kind, is_past=is_past)
     if finding.status and finding.status.is_changed_again and change.live is not ABSENT:
         text = _describe_later_change(change, finding.expected_from, is_past=is_past)
     if change.path == VALUE_PATH:
         text = f"the {_format_type(finding.resource_type)}'s {text}"
+    return text
+
+
+def _build_ending(change: _Change) -> str:
+    """Warn of lookalike characters, and count the other fields. The text is empty if neither applies."""
+    text = ""
     if find_lookalikes(change.path, change.expected, change.live):
         text += ", with lookalike characters"
     if change.others:
