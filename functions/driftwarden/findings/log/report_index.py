@@ -152,10 +152,10 @@ class ReportIndex:
         """
         if not timeline.events[0].resource_type:
             return []
-        events = [item for item in timeline.events if item.report_key and _locate(item) not in self._expired]
+        logged = (_locate(event) for event in timeline.events if event.report_key)
+        sources = [source for source in logged if source not in self._expired]
         # A closure has the value of an earlier event, so its report is needed only if that event has expired.
-        with_value = [event for event in events if not event.is_closure]
-        return list(map(_locate, with_value or events))
+        return [source for source in sources if not source.is_closure] or sources
 
     def _read(self, bucket: ReportBucket, sources: list[_Source]) -> None:
         report = None
