@@ -6,7 +6,12 @@ from driftwarden.core.severity import SeverityLevel, Wording
 from driftwarden.severity.rule import build_severity
 
 PLAINTEXT_CREDENTIAL: Final = build_severity(
-    "S-PLAINTEXT", SeverityLevel.HIGH, "a credential is stored in plaintext"
+    "S-PLAINTEXT",
+    SeverityLevel.HIGH,
+    Wording(
+        title="a credential is stored in plaintext",
+        consequence="anyone who can read the configuration may have copied the credential, so rotate it",
+    ),
 )
 ROTATED: Final = build_severity(
     "S-ROTATED",

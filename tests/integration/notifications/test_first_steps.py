@@ -53,6 +53,19 @@ def test_critical_access_advises_revoking_and_not_trusting(estate: Estate, autho
         assert ("#/events/" in text) is bool(author)
 
 
+def test_plaintext_credential_advises_rotating_it(new_fleet: Shops) -> None:
+    secret = "q8Zr-41vLx0-Tt7b"
+    function = ("AWS::Lambda::Function", "api", {"Environment": {"Variables": {"STAGE": "prod"}}})
+    new_fleet.account.deploy("App", Api=function)
+    new_fleet.connect_topics()
+    new_fleet.run()
+    variables = {"STAGE": "prod", "OPTIONS": f"--password={secret}"}
+    new_fleet.account.get("App", "Api")["Environment"] = {"Variables": variables}
+    messages = {message["topic"]: message for message in new_fleet.run(1)}
+    assert "may have copied the credential, so rotate it." in messages["alerts"]["text"]
+    assert secret not in str(messages)
+
+
 def test_long_alert_starts_with_the_intruder_and_does_not_blame_the_responder(estate: Estate) -> None:
     estate.publish("eve", "Q0")
     estate.shorten_logs("eve", "L0")
