@@ -9,6 +9,7 @@ from typing import Final
 
 from driftwarden.cli.commands.types.support import list_unread_properties
 from driftwarden.resources.registry import find_parent_type, find_recreation, list_types
+from driftwarden.resources.skipped import WATCHED_CUSTOM_TYPES
 from driftwarden.resources.spec.protocols import ExpectedProperties
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.writability import find_unwritable_reason
@@ -26,6 +27,8 @@ _PAGE: Final = """\
 Run `driftwarden types AWS::SQS::Queue` with your type's name. It needs no credentials. It says whether the
 type is supported, and prints its API operations and IAM actions. A scan lists a resource of an unsupported
 type as not compared.
+
+These custom resources are compared too: {custom}.
 
 The names on this page omit `AWS::`.
 
@@ -92,6 +95,7 @@ def render_page() -> str:
     types = list_types()
     readers = [spec for spec in types if spec.has_reader]
     return _PAGE.format(
+        custom=", ".join(f"`{name}`" for name in sorted(WATCHED_CUSTOM_TYPES)),
         readers=_format_groups(_split_name(spec) for spec in readers),
         additions=_format_groups((spec.name, name) for spec in types for name in _list_additions(spec)),
         watched=_format_groups(
