@@ -106,6 +106,12 @@ def test_suspected_containment_joins_only_a_request_that_does_harm() -> None:
     assert count_named([memory, limit])[0] == 0
 
 
+def test_suspected_containment_does_not_join_a_high_edit_that_weakens_nothing() -> None:
+    handler, limit = scan("Lambda::Function", FUNCTION, Handler="fix.handler", ReservedConcurrentExecutions=1)
+    assert handler.severity.level is SeverityLevel.HIGH
+    assert count_named([handler, limit])[0] == 0
+
+
 @pytest.mark.parametrize(
     "fields",
     [
