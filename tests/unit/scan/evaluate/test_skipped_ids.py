@@ -118,9 +118,8 @@ def test_revert_skips_possible_containment_without_a_readable_history_unless_its
     assert list_skipped_reverts([*ids.values()], report, lambda: None) == []
 
 
-def test_revert_skips_values_that_one_later_request_set_to_zero() -> None:
-    record = make_record("AutoScaling::AutoScalingGroup", {"MinSize": 1, "MaxSize": 4})
-    (report,) = scan_offline((record, {"MinSize": 0, "MaxSize": 0}))
+def edit_again_in_one_request(report: StackReport) -> FindingHistory:
+    """Return a history in which each finding had another value, until one API request set the present one."""
     history = make_history(report)
     (known,) = history.findings
     writer = Writer(person="ann", certainty="exact", url="/event-1")
@@ -134,6 +133,32 @@ def test_revert_skips_values_that_one_later_request_set_to_zero() -> None:
         )
         for finding in report.findings
     ]
-    history = history.model_copy(update={"findings": tracked})
+    return history.model_copy(update={"findings": tracked})
+
+
+def test_revert_skips_values_that_one_later_request_set_to_zero() -> None:
+    record = make_record("AutoScaling::AutoScalingGroup", {"MinSize": 1, "MaxSize": 4})
+    (report,) = scan_offline((record, {"MinSize": 0, "MaxSize": 0}))
+    history = edit_again_in_one_request(report)
     with pytest.raises(UsageError, match=r"Nothing is left to revert\..*MaxSize.*edited again"):
         list_skipped_reverts([finding.id for finding in report.findings], report, lambda: history)
+
+
+def test_revert_of_an_intruders_request_skips_only_a_secret_that_may_have_been_rotated() -> None:
+    declared = {
+        "Layers": [],
+        "ReservedConcurrentExecutions": 10,
+        "Environment": {"Variables": {"API_KEY": "Blue7-Harbor-Quartz-91"}},
+    }
+    live = {
+        "Layers": ["arn:aws:lambda:us-east-1:444455556666:layer:tap:1"],
+        "ReservedConcurrentExecutions": 1,
+        "Environment": {"Variables": {"API_KEY": "Green4-Meadow-Slate-27"}},
+    }
+    record = make_record("Lambda::Function", declared)
+    (report,) = scan_offline((record, live), strict=True, undeclared="drift")
+    history = edit_again_in_one_request(report)
+    ids = {finding.path[0]: finding.id for finding in report.findings}
+    assert ids.keys() == declared.keys()
+    skipped = list_skipped_reverts([*ids.values()], report, lambda: history)
+    assert [item.id for item in skipped] == [ids["Environment"]]
