@@ -1,4 +1,4 @@
-"""A fake of CloudTrail's event history for one queue."""
+"""A fake of CloudTrail's event history for one resource, which is a queue by default."""
 
 from __future__ import annotations
 
@@ -22,7 +22,13 @@ from driftwarden.findings.model.history import FindingHistory
 from tests.support.findings.timelines import make_drifted
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reports.builders import make_report
-from tests.support.scan.cloudtrail_records import build_lookup_response
+from tests.support.scan.cloudtrail_records import (
+    Record,
+    build_lookup_response,
+    build_record,
+    build_role_session,
+)
+from tests.support.scanners import make_record, scan_offline
 
 ACCOUNT = "111122223333"
 URL = "https://sqs.us-east-1.amazonaws.com/111122223333/orders"
@@ -102,3 +108,17 @@ class FakeCloudTrail:
     def look_up(self, *triggers: Any, finding: Finding = TIMEOUT, since: str = "") -> Author:
         events = {"Orders": list(map(parse_write_event, triggers))}
         return self.create_finder(since=since, triggers=events).find(finding)
+
+
+def open_ports(count: int) -> tuple[ResourceState, list[Finding], Record]:
+    """Return a security group, its findings, and the one request by which the role `Ops` added its rules."""
+    ports = range(7000, 7000 + count)
+    group = make_record("EC2::SecurityGroup", {"SecurityGroupIngress": []}, physical_id="sg-01")
+    rules = [{"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": "0.0.0.0/0"} for port in ports]
+    (report,) = scan_offline((group, {"SecurityGroupIngress": rules}), strict=True, undeclared="drift")
+    ranges = {"items": [{"cidrIp": "0.0.0.0/0"}]}
+    logged = [{"ipProtocol": "tcp", "fromPort": port, "toPort": port, "ipRanges": ranges} for port in ports]
+    request = {"groupId": "sg-01", "ipPermissions": {"items": logged}}
+    caller = {"eventTime": "2026-03-01T11:00:00Z", "userIdentity": build_role_session("Ops", ACCOUNT)}
+    record = build_record("ec2", "AuthorizeSecurityGroupIngress", request) | caller
+    return group, list(report.findings), record

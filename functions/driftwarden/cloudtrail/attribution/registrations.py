@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from driftwarden.cloudtrail.attribution.operations import TrailRecord, get_field, get_operation_name
-from driftwarden.cloudtrail.attribution.written_values import find_written_value
+from driftwarden.cloudtrail.attribution.written_values import find_written_value, index_fields
 from driftwarden.core.model import PropertyPath
 from driftwarden.resources.spec.types import ResourceType
 
@@ -61,7 +61,8 @@ def find_revision(
     """Return the revision to which a record sets the property at `path`, if that property names one."""
     for logged in declaration.logged_values:
         if logged.registered_by and path == tuple(logged.path.split(".")):
-            name = str(find_written_value(trail_record, declaration, path))
+            fields = index_fields(trail_record.get("requestParameters"))
+            name = str(find_written_value(trail_record, fields, declaration, path))
             requested = get_field(trail_record, *logged.field.split("."))
             if _REVISION.fullmatch(name):
                 return ResourceRevision(name, not _REVISION.fullmatch(requested), logged.registered_by)

@@ -6,6 +6,9 @@ from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock
 
+import pytest
+
+from driftwarden.cloudtrail.attribution import effects
 from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import ResourceState
@@ -19,7 +22,7 @@ from tests.support.scan.cloudtrail_records import (
     build_role_session,
     build_service_update,
 )
-from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, NOW, TIMEOUT, URL, FakeCloudTrail
+from tests.support.scan.fake_cloudtrail import ACCOUNT, DENIED, NOW, TIMEOUT, URL, FakeCloudTrail, open_ports
 from tests.support.tables import table
 
 SINCE = "2026-03-01T11:00:00Z"
@@ -325,3 +328,12 @@ def test_cache_has_one_finder_for_each_scanned_state() -> None:
     for state in (finder.state, finder.state, replace(finder.state)):
         cache.find(state, TIMEOUT)
     assert create.call_count == 2
+
+
+def test_request_is_parsed_once_for_all_of_its_findings(monkeypatch: pytest.MonkeyPatch) -> None:
+    group, findings, record = open_ports(3)
+    spy = Mock(wraps=effects.hash_names)
+    monkeypatch.setattr(effects, "hash_names", spy)
+    finder = FakeCloudTrail(record).create_finder(group)
+    assert [list_roles(finder.find(finding)) for finding in findings] == [["Ops"]] * 3
+    assert spy.call_count == 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any, NamedTuple
 
-from driftwarden.cloudtrail.attribution.effects import Effect, find_effect, may_write
+from driftwarden.cloudtrail.attribution.effects import Effect, ResourceCall, find_effect, may_write
 from driftwarden.cloudtrail.attribution.queries import build_query
 from driftwarden.cloudtrail.event_sources import get_event_source
 from driftwarden.core.formatting.timestamps import EPOCH
@@ -41,7 +41,7 @@ def rate(change: Change, operation: str, parameters: dict[str, Any], **fields: A
         "requestParameters": {"resource": "web", **parameters},
     }
     query = build_query(change.path, change.live, change.expected, after=None, seen_at=EPOCH)
-    return find_effect(record | fields, resource, change.path, query)
+    return find_effect(ResourceCall(record | fields, resource), change.path, query)
 
 
 def allow(principal: Any, action: str = "sts:AssumeRole") -> dict[str, Any]:
@@ -450,7 +450,7 @@ def test_deletion_of_a_separate_rule(operation: str, parameters: dict[str, Any],
     request = {"groupId": "sg-01", **parameters}
     record = {"eventSource": "ec2.amazonaws.com", "eventName": operation, "requestParameters": request}
     query = build_query((), ABSENT, ABSENT, after=None, seen_at=EPOCH)
-    assert find_effect(record, resource, (), query) is effect
+    assert find_effect(ResourceCall(record, resource), (), query) is effect
 
 
 OMITTED = {"requestParameters": {"omitted": True}}
@@ -525,7 +525,7 @@ def test_deployment_is_a_write_to_the_stage_that_it_names(api: str, created: str
         "responseElements": {"id": created},
     }
     query = build_query(("DeploymentId",), "d2", "d1", after=None, seen_at=EPOCH)
-    assert find_effect(record, stage, ("DeploymentId",), query) is effect
+    assert find_effect(ResourceCall(record, stage), ("DeploymentId",), query) is effect
 
 
 @table(
