@@ -1,11 +1,11 @@
 """Run lint, type checks and the related tests for changed files.
 
-Usage: `check_changes.py [REVISION]`. The default revision is HEAD; untracked files are included.
+Usage: `make check [ARGS=REVISION]`. The default revision is HEAD; untracked files are included.
 
 The folders below `tests/unit` and `tests/integration` mirror the packages. A test is related to a module if
 it is in the folder of the module's package, imports the module, or is named after the module's AWS service.
 For example, `scan/snapshots/store.py` selects `tests/{unit,integration}/scan/snapshots`.
-`make test-all` runs the other tests too.
+A test at any level is also related if it quotes a phrase that the change removes (see `removed_phrases.py`).
 """
 
 from __future__ import annotations
@@ -17,29 +17,57 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from scripts.removed_phrases import Wording, read_wording
+
 ROOT: Final = Path(__file__).resolve().parents[1]
 TESTS: Final = ROOT / "tests"
 LEVELS: Final = (TESTS / "unit", TESTS / "integration")
 SOURCE_ROOTS: Final = (ROOT / "functions" / "driftwarden", ROOT / "functions", ROOT)
 SERVICES: Final = ROOT / "functions" / "driftwarden" / "resources" / "services"
+FILES_WITH_MESSAGES: Final = ("functions/*.py", "functions/*.j2", "infra/*.py", "scripts/*.py")
 
 
-def list_changed_files(revision: str) -> list[Path]:
-    """Return the Python files that differ from `revision` or are untracked."""
-    modified = _run("git", "diff", "--name-only", "--diff-filter=d", revision, "--", "*.py")
-    new = _run("git", "ls-files", "--others", "--exclude-standard", "--", "*.py")
-    names: set[str] = set()
-    for process in (modified, new):
-        output, _ = process.communicate()
-        names.update(output.splitlines())
-    return sorted(ROOT / name for name in names)
+def list_changed_files(revision: str, *patterns: str) -> list[Path]:
+    """Return the files that match a pattern, and differ from `revision` or are untracked."""
+    modified = _run_git("diff", "--name-only", "--diff-filter=d", revision, "--", *patterns)
+    new = _run_git("ls-files", "--others", "--exclude-standard", "--", *patterns)
+    return sorted(ROOT / name for name in (modified + new).splitlines())
 
 
-def _run(*command: str | Path, show_output: bool = False) -> subprocess.Popen[str]:
-    stdout = None
-    if not show_output:
-        stdout = subprocess.PIPE
-    return subprocess.Popen(command, cwd=ROOT, stdout=stdout, text=True)  # noqa: S603 - our own commands
+def find_removed_wording(revision: str) -> Wording:
+    """Return the wording that the messages had at `revision`, and no longer have."""
+    names = _run_git(
+        "diff", "--name-only", "--no-renames", "--diff-filter=a", revision, "--", *FILES_WITH_MESSAGES
+    )
+    old = read_wording((ROOT / name, _run_git("show", f"{revision}:{name}")) for name in names.splitlines())
+    return old.subtract(read_wording(map(_read_file, list_changed_files(revision, *FILES_WITH_MESSAGES))))
+
+
+def find_quoting_tests(removed: Wording) -> set[Path]:
+    """Return the test files that contain removed wording, or are beside an `expected` folder that does."""
+    if not removed.pairs and not removed.phrases:
+        return set()
+
+    def quotes(path: Path) -> bool:
+        return removed.overlaps(read_wording([_read_file(path)]))
+
+    tests = set(filter(quotes, TESTS.rglob("test_*.py")))
+    for expected in filter(quotes, TESTS.rglob("expected/*.*")):
+        tests.update(expected.parents[1].glob("test_*.py"))
+    return tests
+
+
+def _read_file(path: Path) -> tuple[Path, str]:
+    return path, path.read_text(encoding="utf-8")
+
+
+def _run_git(*arguments: str) -> str:
+    """Return the output of git. If it fails, exit after its error message."""
+    command = ["git", *arguments]
+    result = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, encoding="utf-8", check=False)  # noqa: S603
+    if result.returncode:
+        sys.exit(result.returncode)
+    return result.stdout
 
 
 def find_related_tests(module: Path) -> set[Path]:
@@ -108,24 +136,26 @@ def _read_tests() -> dict[Path, str]:
 
 
 def main(revision: str = "HEAD") -> int:
-    files = list_changed_files(revision)
-    if not files:
-        print(f"No Python file differs from {revision}.")
+    files = list_changed_files(revision, "*.py")
+    selected = find_quoting_tests(find_removed_wording(revision))
+    if not files and not selected:
+        print(f"No Python file differs from {revision}, and no test quotes a removed phrase.")
         return 0
 
     # The tests at the top of `tests/unit` check the whole repository, and the main paths use most packages.
-    selected = set((TESTS / "unit").glob("test_*.py"))
+    selected |= set((TESTS / "unit").glob("test_*.py"))
     selected |= _list_tests_below(TESTS / "integration" / "main_paths")
     for module in files:
         selected |= find_related_tests(module)
 
-    checks: tuple[tuple[str | Path, ...], ...] = (
-        ("ruff", "check", "--quiet", *files),
-        ("ruff", "format", "--check", *files),
-        ("mypy", *files),
-        ("pytest", "-q", "-p", "no:xdist", *sorted(selected)),
-    )
-    running = [_run(sys.executable, "-m", *check, show_output=True) for check in checks]
+    checks: list[tuple[str | Path, ...]] = [("pytest", "-q", "-p", "no:xdist", *sorted(selected))]
+    if files:
+        checks += [
+            ("ruff", "check", "--quiet", *files),
+            ("ruff", "format", "--check", *files),
+            ("mypy", *files),
+        ]
+    running = [subprocess.Popen([sys.executable, "-m", *check], cwd=ROOT) for check in checks]  # noqa: S603
     exit_codes = [check.wait() for check in running]
     return int(any(exit_codes))
 
