@@ -78,4 +78,4 @@ jobs:
           fi
           # A push or pull request made with the workflow's token does not start CI.
           gh workflow run ci.yml --ref "$BRANCH"
-          gh workflow run test-all.yml --ref "$BRANCH"
+          gh workflow run test-release.yml --ref "$BRANCH"

@@ -137,7 +137,7 @@ def test_known_property_hides_only_the_edits_of_its_kind(name: str, path: str, k
     assert hidden == kinds
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_rules_exempt_only_a_part_of_the_sweep() -> None:
     """Most strings can hold JSON. Of the others, many are enums or name a resource, and few have a format."""
     limits = {"json": 0.95, "case": 0.45, ComparisonKind.RESOURCE: 0.3}

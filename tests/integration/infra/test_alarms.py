@@ -143,8 +143,8 @@ def deploy(
         ("fleet", "GetTemplate", 3),
         ("listed", "", 72),
         ("fleet", "", 72),
-        pytest.param("listed with metrics", "", 72, marks=pytest.mark.exhaustive),
-        pytest.param("fleet", "GetTemplate", 72, marks=pytest.mark.exhaustive),
+        pytest.param("listed with metrics", "", 72, marks=pytest.mark.release),
+        pytest.param("fleet", "GetTemplate", 72, marks=pytest.mark.release),
     ],
 )
 def test_outage_sends_its_start_and_its_end(deploy: Deploy, form: str, request_text: str, hours: int) -> None:

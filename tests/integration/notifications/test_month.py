@@ -35,7 +35,7 @@ SAMPLE_HOURS = {
     [
         # Between these days, every value that the routine operations set changes, also to and from zero.
         pytest.param((0, 11, 20), id="sample"),
-        pytest.param(range(30), id="month", marks=pytest.mark.exhaustive),
+        pytest.param(range(30), id="month", marks=pytest.mark.release),
     ],
 )
 def test_days_without_drift_are_quiet_and_harmful_edits_still_alert(
@@ -107,7 +107,7 @@ def run_team_month(
     "run_hours",
     [
         pytest.param(SAMPLE_HOURS, id="sample"),
-        pytest.param(team.HOURS, id="hourly", marks=pytest.mark.exhaustive),
+        pytest.param(team.HOURS, id="hourly", marks=pytest.mark.release),
     ],
 )
 def test_month_with_previews_and_a_tagging_job_sends_little_but_news(

@@ -128,7 +128,7 @@ def test_sample_of_days_alerts_the_intrusion_and_hides_the_secret(monkeypatch: p
     assert_secret_is_hidden(month)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 @pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
 def test_tools_send_few_messages_without_any_rule(monkeypatch: pytest.MonkeyPatch, has_events: bool) -> None:
     month = Month(monkeypatch, has_events=has_events)
@@ -137,7 +137,7 @@ def test_tools_send_few_messages_without_any_rule(monkeypatch: pytest.MonkeyPatc
     assert len(month.alerts) <= MAX_UNANSWERED_MESSAGES
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 @pytest.mark.parametrize("has_events", [False, True], ids=["hourly runs", "change events"])
 def test_pasted_commands_silence_the_tools_but_not_the_intruder(
     monkeypatch: pytest.MonkeyPatch, has_events: bool

@@ -71,8 +71,8 @@ def test_scan_during_a_deploy_mentions_the_deploy(
 @pytest.mark.parametrize(
     ("first", "second"),
     [
-        pytest.param(revert, revert, marks=pytest.mark.exhaustive),
-        pytest.param(accept, revert, marks=pytest.mark.exhaustive),
+        pytest.param(revert, revert, marks=pytest.mark.release),
+        pytest.param(accept, revert, marks=pytest.mark.release),
         (revert, accept),
     ],
 )

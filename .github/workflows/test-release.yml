@@ -1,4 +1,4 @@
-name: All tests
+name: Release tests
 
 on:
   schedule:
@@ -19,7 +19,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test-all:
+  test-release:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     env:
@@ -32,4 +32,4 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"
-      - run: make test-all ARGS=--durations=25
+      - run: make test-release ARGS=--durations=25
