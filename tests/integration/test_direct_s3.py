@@ -33,8 +33,9 @@ def s3() -> Iterator[Any]:
 def test_each_field_equals_that_of_the_http_response(
     s3: Any, operation: str, parameters: dict[str, str]
 ) -> None:
-    direct = s3._make_api_call(operation, parameters)
-    over_http = direct_s3._send_over_http(s3, operation, parameters)
+    # botocore adds to the parameters that it is given.
+    direct = s3._make_api_call(operation, dict(parameters))
+    over_http = direct_s3._send_over_http(s3, operation, dict(parameters))
 
     assert direct.pop("ResponseMetadata")["HTTPHeaders"] == {}, "The request did not take the shortcut"
     if "Body" in direct:

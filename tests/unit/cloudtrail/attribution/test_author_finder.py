@@ -10,6 +10,7 @@ import pytest
 
 from driftwarden.cloudtrail.attribution import effects
 from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.attribution.queries import hash_names
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
@@ -332,7 +333,7 @@ def test_cache_has_one_finder_for_each_scanned_state() -> None:
 
 def test_request_is_parsed_once_for_all_of_its_findings(monkeypatch: pytest.MonkeyPatch) -> None:
     group, findings, record = open_ports(3)
-    spy = Mock(wraps=effects.hash_names)
+    spy = Mock(wraps=hash_names)
     monkeypatch.setattr(effects, "hash_names", spy)
     finder = FakeCloudTrail(record).create_finder(group)
     assert [list_roles(finder.find(finding)) for finding in findings] == [["Ops"]] * 3
