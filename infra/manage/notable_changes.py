@@ -14,9 +14,12 @@ from typing import Any, Final
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.property_paths import get_value
 from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR
+from driftwarden.severity.values import to_list
+from driftwarden.storage.keys import REPORTS
 
 from ..config.defaults import DeploymentDefaults
 from ..config.layout import HUB_REVERTS_PARAMETER
+from .permission_summary import ESCALATION, can_change_iam
 from .template_changes import StackChange, Template, list_resources, list_variables
 
 _MAX_NAMES: Final = 5
@@ -48,8 +51,11 @@ def list_notable_changes(changes: Sequence[StackChange]) -> list[str]:
     after = [change.new for change in changes if not change.error]
     checks = (
         _compare_versions,
+        _compare_retention,
+        _compare_object_lock,
         _compare_boundaries,
         _compare_reverts,
+        _compare_revert_roles,
         _compare_fleets,
         _compare_approval,
         _compare_receivers,
@@ -76,6 +82,51 @@ def _read_version(templates: list[Template]) -> str:
         if found := re.search(r", version (\d+\.\d+\.\d+)", str(template.get("Description"))):
             return found[1]
     return ""
+
+
+def _compare_retention(before: list[Template], after: list[Template]) -> Iterator[str]:
+    old, new = _read_retention(before), _read_retention(after)
+    for (setting, data), days in new.items():
+        if days < (deployed := old.get((setting, data), 0)):
+            yield (
+                f"`{setting}` drops from {deployed} to {days}, so AWS deletes the {data} that are older. "
+                "That cannot be undone."
+            )
+
+
+def _read_retention(templates: list[Template]) -> dict[tuple[str, str], int]:
+    """Return the days for which data is kept, by the name of the setting and of the data."""
+    days = {}
+    for _, bucket in list_resources(templates, "AWS::S3::Bucket"):
+        for rule in bucket.get("LifecycleConfiguration", {}).get("Rules", ()):
+            if rule.get("Prefix") == REPORTS and "ExpirationInDays" in rule:
+                days["report_retention_days", "reports and events"] = rule["ExpirationInDays"]
+    for _, group in list_resources(templates, "AWS::Logs::LogGroup"):
+        if "RetentionInDays" in group:
+            days["log_retention_days", "logs"] = group["RetentionInDays"]
+    return days
+
+
+def _compare_object_lock(before: list[Template], after: list[Template]) -> Iterator[str]:
+    if not any(list_resources(after, "AWS::S3::Bucket")):
+        return
+    old, new = _read_object_lock(before), _read_object_lock(after)
+    if old and (not new or (old["Mode"], new["Mode"]) == ("COMPLIANCE", "GOVERNANCE")):
+        change = "drops from compliance to governance" if new else "is removed"
+        yield f"`object_lock` {change}, so an administrator can delete new reports and events."
+    elif new.get("Mode") == "COMPLIANCE" and (old.get("Mode") != "COMPLIANCE" or new["Days"] > old["Days"]):
+        yield (
+            f"With `object_lock` in compliance mode, nobody can delete a new report or event for "
+            f"{format_count(new['Days'], 'day')}. That cannot be undone."
+        )
+
+
+def _read_object_lock(templates: list[Template]) -> dict[str, Any]:
+    """Return the `Mode` and `Days` of the reports bucket's lock, or {} if it has none."""
+    for _, bucket in list_resources(templates, "AWS::S3::Bucket"):
+        if rule := bucket.get("ObjectLockConfiguration", {}).get("Rule"):
+            return dict(rule["DefaultRetention"])
+    return {}
 
 
 def _compare_boundaries(before: list[Template], after: list[Template]) -> Iterator[str]:
@@ -144,6 +195,34 @@ def _read_gate_settings(templates: list[Template]) -> dict[str, object]:
 def _has_hub_reverts(templates: list[Template]) -> bool:
     path = ("Parameters", HUB_REVERTS_PARAMETER, "Value")
     return any(get_value(template, path) == "yes" for template in templates)
+
+
+def _compare_revert_roles(before: list[Template], after: list[Template]) -> Iterator[str]:
+    """Name what an existing revert role gains. `_compare_reverts` covers a new role."""
+    old, new = _list_revert_actions(before), _list_revert_actions(after)
+    roles = old.keys() & new.keys()
+    if added := {action for role in roles for action in new[role] - old[role]}:
+        services = join_names(sorted({action.partition(":")[0] for action in added}), _MAX_NAMES)
+        yield (
+            f"The revert role gains {format_count(len(added), 'permission')}, for {services}. Unless an "
+            "upgrade adds them, check `resource_types` and `extra_write_actions`."
+        )
+    if any(can_change_iam(new[role]) and not can_change_iam(old[role]) for role in roles):
+        yield f"The revert role will be able to {ESCALATION}."
+
+
+def _list_revert_actions(templates: list[Template]) -> dict[str, set[str]]:
+    """Return the actions that `iam/revert.py` allows, by the `Roles` of their policies.
+
+    Those are "" for the policies that the revert roles of fleets attach, which are the same for each role.
+    """
+    actions = defaultdict(set)
+    for resource_type in ("AWS::IAM::Policy", "AWS::IAM::ManagedPolicy"):
+        for _, policy in list_resources(templates, resource_type):
+            for statement in policy["PolicyDocument"]["Statement"]:
+                if statement.get("Sid", "").startswith("Revert"):
+                    actions[str(policy.get("Roles", ""))].update(to_list(statement["Action"]))
+    return actions
 
 
 def _compare_fleets(before: list[Template], after: list[Template]) -> Iterator[str]:

@@ -13,6 +13,7 @@ from ..config.tables import StackTable, WatchedStack
 
 _MAX_NAMES: Final = 5
 _IAM_READS: Final = ("iam:Get", "iam:List")
+ESCALATION: Final = "modify IAM policies, so anyone who compromises it can escalate to administrator access"
 
 
 def summarize_permissions(config: DeploymentConfig) -> list[str]:
@@ -54,10 +55,8 @@ def _describe_writes(tables: Sequence[StackTable]) -> str:
 
     resources = _describe_resources(tables)
     sentences = [f"Reverts are on. The revert role can change {resources}, also outside the watched stacks."]
-    if any(map(_can_change_iam, tables)):
-        sentences.append(
-            "It can modify IAM policies, so anyone who compromises it can escalate to administrator access."
-        )
+    if any(can_change_iam(_list_write_actions(table)) for table in tables):
+        sentences.append(f"It can {ESCALATION}.")
     if actions := _join(action for table in tables for action in table.extra_write_actions):
         sentences.append(f"You have also allowed {actions}.")
     sentences.append(
@@ -83,9 +82,14 @@ def _list_types(tables: Sequence[StackTable]) -> list[str]:
     return types
 
 
-def _can_change_iam(table: StackTable) -> bool:
-    actions = {*list_revert_role_actions(_list_types([table])), *table.extra_write_actions} - {PASS_ROLE}
-    return any(action.lower().startswith("iam:") and not action.startswith(_IAM_READS) for action in actions)
+def _list_write_actions(table: StackTable) -> set[str]:
+    return {*list_revert_role_actions(_list_types([table])), *table.extra_write_actions}
+
+
+def can_change_iam(actions: set[str]) -> bool:
+    """Return whether any of these IAM actions changes a role, a user or a policy."""
+    writes = (action for action in actions - {PASS_ROLE} if not action.startswith(_IAM_READS))
+    return any(action.lower().startswith("iam:") for action in writes)
 
 
 def _join(names: Iterable[str]) -> str:

@@ -68,16 +68,22 @@ def _list_forms(url: str, label: str) -> Iterator[tuple[str, str]]:
     assert parts  # noqa: S101 - every text that starts with https:// matches
     host = _mask_host(parts["host"], has_no_path=not parts["rest"].strip("/"))
     masked = f"https://{host}/{label}"
-    forms = {url: masked, url.replace("/", "--"): masked.replace("/", "--")}
+    yield _escape(url), masked
+    yield _escape(url.replace("/", "--")), masked.replace("/", "--")
     if len(parts["rest"]) >= _MIN_TOKEN_LENGTH:
+        rest = _escape(parts["rest"])
         # SNS masks a URL's password when it quotes the URL, and leaves the rest.
-        forms[parts["rest"]] = f"/{label}"
-    for text, replacement in forms.items():
-        yield re.escape(text), replacement
-        yield re.escape(json.dumps(text, ensure_ascii=False)[1:-1]), replacement
+        yield rf"https://[^/\s]*\*@[^/?#\s]*{rest}", masked
+        # A path such as `/driftwarden` is no token inside a name such as `role/driftwarden-reader`.
+        yield rf"""(?<![^\s"']){rest}(?![\w/-])""", f"/{label}"
     # The rest of a logical id is the rest of the URL, and a hash of the construct path.
     in_logical_id = re.sub(r"[^A-Za-z0-9]", "", url)[:_ID_PREFIX_LENGTH]
     yield f"{in_logical_id}[A-Za-z0-9]*", label
+
+
+def _escape(text: str) -> str:
+    """Return a regular expression for a text, as it is and as JSON writes it."""
+    return f"(?:{re.escape(json.dumps(text, ensure_ascii=False)[1:-1])}|{re.escape(text)})"
 
 
 def _mask_host(host: str, *, has_no_path: bool) -> str:

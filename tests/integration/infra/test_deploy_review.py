@@ -32,10 +32,14 @@ BOUNDARY = f"arn:aws:iam::{ACCOUNT}:policy/Limit"
 LEADS = f"arn:aws:sts::{ACCOUNT}:assumed-role/Leads/*"
 LONG_TOKEN = "Planted" * 45
 NARROW = 'resource_types = ["AWS::SQS::Queue"]\n'
+WIDER = 'resource_types = ["AWS::SQS::Queue", "AWS::IAM::Role"]\n'
 BILLING = SHOP.replace("Shop", "Billing") + NARROW
 CURRENT = f"""
 [defaults]
 permissions_boundary = "{BOUNDARY}"
+report_retention_days = 2555
+log_retention_days = 365
+object_lock = "governance"
 approvals = 2
 approvers = ["{LEADS}"]
 alert_subscriptions = ["ops@acme.io"]
@@ -54,7 +58,7 @@ approval_timeout = "3d"
 alert_subscriptions = ["former@acme.io"]
 urgent_subscriptions = ["https://events.pager.io/integration/Planted-new_5/enqueue"]
 {SHOP}{NARROW}revert = true
-{BILLING}revert = true
+{BILLING.replace(NARROW, WIDER)}revert = true
 """
 QUESTION = "Deploy, or show the diff"
 Templates = dict[str, Any]
@@ -163,7 +167,7 @@ class TestQuestion:
         installed.templates = old_copy
         result = installed.run(argument, config=OLD_COPY)
         assert (result.exit_code, QUESTION in result.output) == (0, False)
-        assert BOUNDARY in list_warnings(result)[0]
+        assert any(BOUNDARY in warning for warning in list_warnings(result))
         expected = {f"--app={installed.folder}", f"--require-approval={approval}"}
         assert expected <= set(installed.commands["deploy"])
 
@@ -259,9 +263,19 @@ class TestNotableChanges:
     def test_old_copy_of_the_configuration(self, installed: Deploy, old_copy: Templates) -> None:
         installed.templates = old_copy
         roles = json.dumps(old_copy).count('"Type": "AWS::IAM::Role"')
-        assert list_warnings(installed.run(config=OLD_COPY, answers="no\n")) == [
+        warnings = list_warnings(installed.run(config=OLD_COPY, answers="no\n"))
+        assert [re.sub(r"\d+ permissions", "N permissions", text) for text in warnings] == [
+            "`report_retention_days` drops from 2555 to 400, so AWS deletes the reports and events that are "
+            "older. That cannot be undone.",
+            "`log_retention_days` drops from 365 to 90, so AWS deletes the logs that are older. That cannot "
+            "be undone.",
+            "`object_lock` is removed, so an administrator can delete new reports and events.",
             f"The permissions boundary {BOUNDARY} is removed, so {roles} roles will have no boundary.",
             f"Reverts are turned on for stack Billing ({REGION}).",
+            "The revert role gains N permissions, for iam. Unless an upgrade adds them, check "
+            "`resource_types` and `extra_write_actions`.",
+            "The revert role will be able to modify IAM policies, so anyone who compromises it can escalate "
+            "to administrator access.",
             "The two-person check (`four_eyes`) is turned off, so a person can approve their own revert.",
             "A revert needs 1 approval instead of 2.",
             "The list of `approvers` is removed, so anyone whom IAM allows can approve.",
@@ -311,6 +325,19 @@ class TestNotableChanges:
     def test_single_setting(self, current: Templates, old: str, new: str, expected: str) -> None:
         (sentence,) = compare(current, edit(current, old, new))
         assert re.search(expected, sentence)
+
+    def test_mode_of_the_object_lock(self, current: Templates) -> None:
+        strict = edit(current, "GOVERNANCE", "COMPLIANCE")
+        assert compare(strict, strict) == []
+        assert compare(strict, current) == [
+            "`object_lock` drops from compliance to governance, so an administrator can delete new reports "
+            "and events."
+        ]
+        for before in (current, edit(strict, ": 2555", ": 30")):
+            assert compare(before, strict) == [
+                "With `object_lock` in compliance mode, nobody can delete a new report or event for 2,555 "
+                "days. That cannot be undone."
+            ]
 
     def test_reverts_of_one_of_many_stacks(self, large_deployment: SynthesizedApp) -> None:
         """The gate's own list of stacks is then in a layer."""
@@ -395,6 +422,16 @@ class TestTokens:
         }
         mask = TokenMask([StackChange(name="Driftwarden", new={"Resources": {"Hook": subscription}})])
         assert mask.apply("https://planted.acme.io/") == "https://***.acme.io/<token 1>"
+
+    def test_path_that_is_also_in_a_name_leaves_the_name(self) -> None:
+        url = "https://ann:Planted@alerts.example/driftwarden"
+        subscription = {"Type": "AWS::SNS::Subscription", "Properties": {"Endpoint": url}}
+        mask = TokenMask([StackChange(name="Driftwarden", new={"Resources": {"Hook": subscription}})])
+        names = 'role/driftwarden-reader role/driftwarden /aws/lambda/driftwarden "/driftwarden/rules"'
+        assert mask.apply(names) == names
+        for quoted in (url, url.replace("Planted", "****")):
+            assert mask.apply(f"Unreachable: {quoted}.") == "Unreachable: https://alerts.example/<token 1>."
+        assert mask.apply("POST /driftwarden failed") == "POST /<token 1> failed"
 
     @pytest.mark.parametrize("tokens", [["Planted", "Planted-more"], ['Plan"ted\\é']])
     def test_unusual_urls(self, tokens: list[str]) -> None:
