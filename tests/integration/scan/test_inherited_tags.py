@@ -168,6 +168,62 @@ def test_revert_restores_an_inherited_tag_and_removes_none(account: Account, own
     assert host.get_tags() == {"team": "shop", "tier": "web", **own}
 
 
+@each_declaration
+def test_revert_restores_a_removed_tag(account: Account, own: dict[str, str]) -> None:
+    account.install_driftwarden()
+    host = Host(team="shop", tier="web")
+    host.deploy(account, **own)
+    assert account.find_drift() == []
+    host.untag("team")
+    result = account.run("drift", "Shop", "--strict", "--revert", "--yes", "--only", "Host:Tags.team")
+    assert result.status == 0, result.output
+    assert host.get_tags() == {"team": "shop", "tier": "web", **own}
+
+
+@each_declaration
+@pytest.mark.parametrize("code", ["InvalidLaunchTemplateId.VersionNotFound", "UnauthorizedOperation"])
+def test_tag_of_an_unreadable_version_gets_no_revert(
+    account: Account,
+    run_scanner: Callable[..., list[Any]],
+    monkeypatch: pytest.MonkeyPatch,
+    own: dict[str, str],
+    code: str,
+) -> None:
+    host = Host(team="shop", tier="web")
+    host.deploy(account, **own)
+    assert run_scanner() == []
+    fail_version_reads(monkeypatch, code)
+    host.tag(team="other")
+    (alert,) = run_scanner()
+    assert [finding["revertible"] for finding in alert["findings"]] == [False]
+    result = account.run("drift", "Shop", "--strict", "--revert", "--yes", "--only", "Host:Tags.team")
+    assert "may come from the instance's launch template" in " ".join(result.output.split())
+    assert host.get_tags() == {"team": "other", "tier": "web", **own}
+
+
+def test_revert_of_a_declared_tag_keeps_those_of_a_deleted_version(
+    account: Account, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    host = Host(team="shop")
+    host.deploy(account, Name="web")
+    fail_version_reads(monkeypatch, "InvalidLaunchTemplateId.VersionNotFound")
+    host.tag(Name="other")
+    account.run("drift", "Shop", "--strict", "--revert", "--yes")
+    assert host.get_tags() == {"team": "shop", "Name": "web"}
+
+
+@each_declaration
+def test_cdkd_deletes_only_the_added_tag_after_the_version_is_deleted(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch, own: dict[str, str]
+) -> None:
+    host = Host(team="shop", tier="web")
+    sandbox.record("Host", TYPE, host.id, host.declare(**own))
+    fail_version_reads(monkeypatch, "InvalidLaunchTemplateId.VersionNotFound")
+    host.tag(team="other", admin="yes")
+    sandbox.revert()
+    assert host.get_tags().keys() == {"team", "tier", *own}
+
+
 def test_reference_in_a_launch_template_is_never_resolved(account: Account) -> None:
     account.client("secretsmanager").create_secret(Name="db", SecretString=SECRET)
     host = Host(note="{{resolve:secretsmanager:db}}")
@@ -175,6 +231,8 @@ def test_reference_in_a_launch_template_is_never_resolved(account: Account) -> N
     host.tag(note="other")
     result = account.run("drift", "Shop", "--strict", "--revert", "--yes")
     assert SECRET not in f"{result.output} {host.get_tags()}"
+    account.run("drift", "Shop", "--strict", "--revert", "--yes", "--only", "Host:Tags.note")
+    assert host.get_tags() == {"note": "other"}
 
 
 @each_declaration

@@ -22,6 +22,7 @@ from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import TagWrite, Write
 from driftwarden.resources.writability import find_missing_removal, find_missing_write
+from driftwarden.scan.resource.inherited_tags import find_inherited_tag_refusal
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.undeclared_targets import (
@@ -57,6 +58,8 @@ def has_write(result: ResourceScanResult, difference: Difference, scanner: Resou
     if difference.kind is Kind.ADDITION:
         return _has_child_removal(result, difference)
     if result.resolved_baseline and difference.path[0] in result.resolved_baseline.unwritable:
+        return False
+    if find_inherited_tag_refusal(result, difference):
         return False
     if scanner.unique_values.find_holder(result.record, difference, scanner.state.records.values()):
         return False

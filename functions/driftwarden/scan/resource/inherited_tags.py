@@ -12,8 +12,10 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.compare.declared.stack_tags import add_stack_tags
-from driftwarden.core.model import Properties, ResourceState
+from driftwarden.core.difference import Difference
+from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.properties.canonical.tags import normalize_tags
+from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.secrets.text.references import iter_tokens
 
 TAGS: Final = "Tags"
@@ -55,3 +57,23 @@ def add_inherited_tags(record: ResourceState, inherited: Mapping[str, str]) -> R
         return record
     properties = add_stack_tags(replace(record, stack_tags=added), [(TAGS, key) for key in added])
     return replace(record, properties=properties)
+
+
+def find_inherited_tag_refusal(result: ResourceScanResult, difference: Difference) -> str:
+    """Return a refusal if a tag that looks added may be an inherited tag with another value, or else "".
+
+    Any added tag may be, if the launch template's version is deleted or may not be read, unless cdkd's
+    capture lacks the tag. A snapshot cannot rule it out, because a snapshot is not trusted.
+    """
+    if difference.path[:1] != (TAGS,) or difference.expected is not ABSENT or result.read_context is None:
+        return ""
+    added = {*difference.path[1:2]} or {*get_tags({TAGS: difference.live})}
+    inherited = result.read_context.inherited_tags
+    if inherited is None and TAGS in (capture := result.read_context.record.cdkd_capture or {}):
+        inherited = get_tags(capture)
+    if inherited is not None and added.isdisjoint(inherited):
+        return ""
+    return (
+        "the tag may come from the instance's launch template, but its value there is unknown or cannot be "
+        "written. Check which value it should have, and set or remove the tag manually, or accept the edit"
+    )
