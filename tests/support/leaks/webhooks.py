@@ -184,7 +184,7 @@ class Webhooks(MemoryDeployment):
             f"rules show --source {self.source}",
         ):
             result = self.run(*command.split())
-            assert result.status in (0, 1), result.output
+            assert "error:" not in result.err, result.output
         for page in open_every_page(Browser()):
             assert page.status < 500, page.text
             self.printed.append(page.html.replace("<wbr>", ""))
