@@ -20,6 +20,8 @@ from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.faults.kinds import send_access_denied
 from tests.support.faults.proxy import FaultProxy
 
+pytestmark = pytest.mark.release
+
 STACK: Final = "Ledger"
 LOG_GROUP: Final = "/ledger/audit"
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")

@@ -19,6 +19,8 @@ from scripts.emulator.sample_stacks import SampleStacks
 from scripts.emulator.server import Emulator
 from tests.support.e2e.fleet import run_fleet, synthesize_fleet
 
+pytestmark = pytest.mark.release
+
 DRIFTED: Final = {edit.stack for edit in EDITS}
 
 

@@ -6,9 +6,13 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from scripts.emulator.server import Emulator
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
+
+pytestmark = pytest.mark.release
 
 NAMES = ("Untouched", "Adopted", "Changed", "Tagged", "Renamed", "Referring", "Removed", "Retained")
 

@@ -1,4 +1,4 @@
-"""The order of test files. Long files start first, so that no worker is left alone with one at the end."""
+"""The order of test files. The short files run first, so that most failures show within minutes."""
 
 from __future__ import annotations
 
@@ -8,40 +8,34 @@ from typing import Final
 
 from tests.support.paths import ROOT
 
-RUN_FIRST: Final = (
-    "e2e/test_deployment_lifecycle.py",
-    "integration/secrets/test_moved_secrets.py",
-    "e2e/test_approval_gate.py",
+LONG_FILES: Final = (
     "integration/secrets/test_planted.py",
     "e2e/test_member_account.py",
-    "integration/secrets/test_redaction_layers.py",
+    "e2e/test_deployment_lifecycle.py",
     "e2e/test_smoke.py",
-    "integration/scan/test_recorded_cases.py",
+    "integration/secrets/test_moved_secrets.py",
     "e2e/test_whole_account.py",
-    "integration/notifications/test_alert_sequences.py",
+    "e2e/test_approval_gate.py",
+    "integration/secrets/test_by_placement.py",
+    "integration/notifications/test_pipeline_month.py",
     "e2e",
     "benchmarks",
-    "integration/notifications/test_pipeline_month.py",
-    "integration/notifications/test_month.py",
-    "integration/remediation/write/test_revert_invariant.py",
-    "integration/resources/test_response_fields.py",
     "integration/gate/test_hash_seeds.py",
-    "integration/coordinate_fleet",
-    "integration/infra",
-    "integration/secrets",
-    "integration/state",
-    "integration/notifications",
-    "integration/gate",
-    "integration/scan",
-    "integration/read",
+    "integration/scan/test_recorded_cases.py",
+    "integration/secrets/test_redaction_layers.py",
+    "integration/state/test_two_programs.py",
+    "integration/cli/test_lost_responses.py",
+    "integration/remediation/write/test_revert_invariant.py",
+    "integration/scan_stack/test_denied_storage.py",
+    "integration/notifications/test_alert_sequences.py",
 )
-"""Files and folders below `tests`. Files that wait for the emulator alternate with files that use the CPU."""
+"""Files and folders below `tests`. The longest come first, so that no worker is left alone at the end."""
 
 
 @cache
-def get_position(test_file: Path) -> int:
-    """Return the index of the first entry of `RUN_FIRST` that contains a file. Other files come last."""
-    for position, name in enumerate(RUN_FIRST):
+def get_position(test_file: Path) -> tuple[int, bool]:
+    """Return a sort key: the unit tests, then the other short files, and then `LONG_FILES` in their order."""
+    for position, name in enumerate(LONG_FILES, 1):
         if test_file.is_relative_to(ROOT / "tests" / name):
-            return position
-    return len(RUN_FIRST)
+            return position, True
+    return 0, not test_file.is_relative_to(ROOT / "tests/unit")

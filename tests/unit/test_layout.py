@@ -10,7 +10,7 @@ import pytest
 from driftwarden.resources.registry import get_declaration
 from scripts.mutation import areas
 from tests.support.paths import ROOT
-from tests.support.run_order import RUN_FIRST
+from tests.support.run_order import LONG_FILES
 from tests.support.sweeps import COMMON_TYPES
 
 TESTS = ROOT / "tests"
@@ -60,4 +60,11 @@ def test_common_types_are_declared() -> None:
 
 
 def test_run_order_names_existing_paths() -> None:
-    assert [name for name in RUN_FIRST if not (TESTS / name).exists()] == []
+    assert [name for name in LONG_FILES if not (TESTS / name).exists()] == []
+
+
+def test_no_test_of_secrets_the_gate_or_reverts_waits_for_a_release() -> None:
+    files = [path for name in ("secrets", "gate", "remediation") for path in TESTS.glob(f"*/{name}/**/*.py")]
+    marker = re.compile(r"mark\.(?:release|sampled)")
+    assert files
+    assert [path for path in files if marker.search(path.read_text(encoding="utf-8"))] == []

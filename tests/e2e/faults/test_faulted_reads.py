@@ -154,6 +154,7 @@ def list_not_compared(report: StackReport) -> list[str]:
     return [item.logical_id for item in report.resources if item.outcome is Outcome.NOT_COMPARED]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("kind", KINDS)
 def test_intermittent_faults_cause_no_wrong_finding(
     kind: str, expected_report: StackReport, harness: FaultHarness
@@ -173,6 +174,7 @@ def test_denied_optional_read_is_named(expected_report: StackReport, harness: Fa
     assert find_wrong_findings(report, expected_report) == []
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - HARMLESS - {"time-out"}))
 def test_persistent_faults_leave_everything_not_compared(
     kind: str, expected_report: StackReport, harness: FaultHarness
@@ -183,6 +185,7 @@ def test_persistent_faults_leave_everything_not_compared(
     assert len(list_not_compared(report)) == len(expected_report.resources)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", ["expired credentials", "clock skew", "404 in HTML", "throttled"])
 def test_reads_before_an_outage_are_kept(
     name: str, expected_report: StackReport, harness: FaultHarness, monkeypatch: pytest.MonkeyPatch
@@ -195,6 +198,7 @@ def test_reads_before_an_outage_are_kept(
     assert 0 < len(list_not_compared(report)) < len(expected_report.resources)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("name", sorted(KINDS.keys() - HARMLESS - NOT_RETRYABLE))
 def test_transient_fault_is_retried(name: str, expected_report: StackReport, harness: FaultHarness) -> None:
     harness.proxy.set_plan(inject_at(KINDS[name], 3, matches=is_resource_read))

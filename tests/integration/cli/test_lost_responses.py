@@ -197,6 +197,7 @@ def test_revert_treats_proxy_response_as_unknown(
     assert count_reverted(queues) == QUEUE_COUNT
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("fault", [drop_request, drop_response, return_sign_in_page, return_empty_body])
 @pytest.mark.parametrize("number", [1, 2, 3, 4])
 def test_accept_is_atomic_and_rerun_completes(

@@ -68,6 +68,7 @@ def run(
     return lambda command, argument: account.run(*command.format(argument).split())
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("commands", "argument", "messages"),
     [
@@ -151,6 +152,7 @@ def test_new_file_does_not_cover_a_stack_of_its_name_in_another_account(run: Run
     assert "would stop the scans of Shop." in run("init {}", "Shop").out
 
 
+@pytest.mark.release
 def test_resource_is_found_by_its_physical_name_or_arn(run: Run, account: Account) -> None:
     name = account.url.rpartition("/")[2]
     expected = run("explain {} Jobs", "Shop").out

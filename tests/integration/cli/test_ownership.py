@@ -363,6 +363,7 @@ def build_put_policy_row(action: str) -> dict[str, Any]:
 NOTIFICATION = {"QueueArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:q2", "Events": ["s3:ObjectCreated:*"]}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("create", "row", "status"),
     [

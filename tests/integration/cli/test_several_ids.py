@@ -37,6 +37,7 @@ def no_rescan(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.cli.lookup.rescan.rescan_stacks", lambda *_: [])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
 @pytest.mark.parametrize("outcome", ["is closed", "is accepted"])
 def test_closed_finding_is_skipped(

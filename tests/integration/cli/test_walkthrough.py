@@ -85,6 +85,7 @@ def test_accept_and_ignore_store_the_reasons(watched: Account, command: tuple[st
     assert "[q]uit" not in walk(DRIFT).out
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "answers", [("r", "n"), ("a", "why", "n"), ("i", "why", ""), ("a", ""), ("x",), ("",)]
 )

@@ -236,6 +236,7 @@ class TestSideEffects:
         shop.records.append(shop.build_record())
         assert shop.account.run(*arguments).status == 1
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("first", [Shop.scan, Shop.scan_queue])
     @pytest.mark.parametrize("second", [Shop.scan, Shop.scan_queue])
     def test_write_that_history_shows_late_alerts(self, shop: Shop, first: Any, second: Any) -> None:
@@ -273,6 +274,7 @@ class TestSideEffects:
             timedelta(minutes=15),
         )
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize(
         ("fields", "is_alerted"),
         [

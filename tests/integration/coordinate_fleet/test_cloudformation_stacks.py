@@ -188,6 +188,7 @@ def test_fleet_without_a_source_covers_both_and_needs_no_state_bucket(
     assert "There is no state bucket" in message
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("others", "expected"),
     [

@@ -118,12 +118,14 @@ class TestKnownTool:
             shop.run()
         shop.run()
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("late", [0, 15])
     def test_its_releases_are_quiet(self, shop: Shop, late: int) -> None:
         shop.release(4, late=late)
         shop.set_variable("4", late=late)
         assert shop.scan() + shop.run() + shop.run(25 * 60) == ""
 
+    @pytest.mark.sampled(1)
     def test_release_before_every_run_is_quiet_and_hides_no_other_writer(self, shop: Shop) -> None:
         for number in range(MAX_REVISIONS + 2):
             shop.set_variable(f"build-{number}")
@@ -133,12 +135,14 @@ class TestKnownTool:
         shop.set_variable("last")
         assert "role Intruder" in shop.run(50)
 
+    @pytest.mark.sampled(1)
     def test_another_role_alerts_at_once(self, shop: Shop) -> None:
         shop.release(66, "Intruder")
         text = shop.run()
         assert "web:66" in text
         assert "(role Intruder)" in text
 
+    @pytest.mark.sampled(1)
     def test_late_record_of_another_writer_prevents_hiding_a_variable(self, shop: Shop) -> None:
         shop.set_variable("4")
         shop.set_variable("backdoor", "Intruder", late=15)
@@ -148,12 +152,14 @@ class TestKnownTool:
         assert "Intruder" in text
         assert "Release" in text
 
+    @pytest.mark.sampled(1)
     def test_value_that_a_release_replaces_during_the_wait_is_announced(self, shop: Shop) -> None:
         shop.release(66, "Intruder", late=15)
         assert shop.scan() == ""
         shop.release(4, late=15)
         assert "role Intruder" in shop.run()
 
+    @pytest.mark.sampled(1)
     def test_release_on_top_of_another_roles_revision_alerts(self, shop: Shop) -> None:
         shop.release(66, "Intruder")
         shop.fleet.wait(1 / 60)
@@ -161,6 +167,7 @@ class TestKnownTool:
         assert "Earlier write by role Intruder" in " ".join(shop.run().split())
         assert "earlier write by role Intruder" in " ".join(run("status").out.split())
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("late", [0, 15])
     def test_release_that_copies_a_revision_from_before_the_last_scan_alerts(
         self, shop: Shop, late: int
@@ -172,6 +179,7 @@ class TestKnownTool:
         shop.release(5, late=late)
         assert "Earlier write by role Intruder" in " ".join((shop.scan() + shop.run()).split())
 
+    @pytest.mark.sampled(1)
     def test_release_after_its_own_skipped_revision_is_quiet(self, shop: Shop) -> None:
         shop.register(4)
         shop.scan(10)
@@ -179,6 +187,7 @@ class TestKnownTool:
         shop.release(5)
         assert shop.run() + shop.run() == ""
 
+    @pytest.mark.sampled(1)
     def test_late_record_behind_a_replaced_release_alerts(self, shop: Shop) -> None:
         shop.release(66, "Intruder", late=15)
         shop.fleet.wait(1 / 60)
@@ -187,21 +196,25 @@ class TestKnownTool:
         shop.release(68)
         assert "role Intruder" in shop.run()
 
+    @pytest.mark.sampled(1)
     def test_value_without_a_record_is_sent_by_the_next_run(self, shop: Shop) -> None:
         shop.release(66, late=NEVER)
         assert shop.scan() == ""
         assert "It is unknown who made the edit" in shop.run(50)
 
+    @pytest.mark.sampled(1)
     def test_alert_does_not_wait_for_a_daily_run(self, shop: Shop) -> None:
         shop.fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60
         shop.release(66, late=15)
         assert "web:66" in shop.scan()
 
+    @pytest.mark.sampled(1)
     def test_alert_does_not_wait_for_a_run_that_is_over_75_minutes_away(self, shop: Shop) -> None:
         shop.fleet.fields["connections"]["scanIntervalMinutes"] = 76
         shop.release(66, late=15)
         assert "web:66" in shop.scan()
 
+    @pytest.mark.sampled(1)
     def test_late_record_of_the_same_value_alerts(self, shop: Shop) -> None:
         shop.release(4, "Intruder", late=15)
         shop.release(4)
@@ -221,6 +234,7 @@ class TestKnownTool:
         assert "(role Intruder)" in texts[-1]
         assert "Harbor" not in str([texts, str(shop.account.objects), shop.read_digest()])
 
+    @pytest.mark.sampled(1)
     def test_critical_value_always_alerts(self, shop: Shop) -> None:
         for number in range(3):
             policy = build_policy(Sid=f"S{number}", Principal={"AWS": "*"}, Action="sts:AssumeRole")
@@ -360,6 +374,7 @@ class TestValueThatWentDuringTheWait:
         shop.set_variable("Harbor", late=15)
         assert shop.scan() == ""
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("value", ["0", "2"], ids=["undone", "replaced"])
     def test_digest_shows_it(self, shop: Shop, value: str) -> None:
         shop.set_variable("0")
@@ -387,6 +402,7 @@ class TestWithRule:
         shop.scale(3, "Release")
         assert shop.run() == ""
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("counts", [(4, 5, 6), (0, 2, 0, 2, 0)])
     def test_anyone_else_alerts_every_time_at_any_severity(self, shop: Shop, counts: tuple[int, ...]) -> None:
         for count in counts:
@@ -406,6 +422,7 @@ class TestWithRule:
         shop.scale(2, "Release", late)
         assert shop.scan() + shop.run(30) + shop.read_digest() == ""
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize("late", [0, 15])
     @table(
         "identity, agent, is_sent",
@@ -545,6 +562,7 @@ class TestIgnoreCommand:
         assert "medium" in command
         assert "max_severity = 'high'" in run(*command, "--yes").out
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("role", "is_offered"), [("Scheduler", True), ("Intruder", False)])
     def test_only_the_role_of_a_rule_is_offered(self, shop: Shop, role: str, is_offered: bool) -> None:
         shop.scale(1)
@@ -602,6 +620,7 @@ class TestIgnoreCommand:
             in run("accept", command[1], "--reason", "fine", "--yes").out
         )
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         "role", ["Release*", "AWSReservedSSO_Ops_1a", f"arn:aws:iam::{ACCOUNT}:user/ann"]
     )

@@ -8,6 +8,7 @@ from driftwarden.wording.display import format_suppressed
 from tests.support.memory.watched_stack import LATEST, WatchedCloudFormationStack, WatchedStack
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
 @pytest.mark.parametrize("name", ["Queue", "Ssh", "Team"])
 def test_finding_returns_when_its_acceptance_expires(

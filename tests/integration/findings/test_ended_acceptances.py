@@ -26,6 +26,7 @@ def load_suppressed(stack: WatchedStack) -> list[Any]:
     return list(json.loads(stack.objects[stack.get_key(HISTORY)])["suppressed"])
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("name", "value"), EDITS)
 @pytest.mark.parametrize("is_event_scan", [False, True])
 def test_returned_value_is_quiet_and_the_same_edit_is_sent_again(

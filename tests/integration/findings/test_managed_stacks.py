@@ -67,6 +67,7 @@ def test_root_name_selects_the_tool_of_a_cloudformation_stack(name: str, tool: s
     assert find_managing_tool(StackRef(name, REGION, SourceKind.CDKD)) is None
 
 
+@pytest.mark.release
 def test_routine_operations_are_listed_but_are_not_drift(estate: ToolEstate) -> None:
     estate.run_fleet()
     before = estate.response["totals"]["byLevel"]

@@ -79,6 +79,7 @@ def test_finding_stays_open_when_its_expected_value_becomes_secret(stack: Watche
     assert_still_open(stack, before)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", ["Queue", "Admin", "Own", "Ssh"])
 def test_finding_without_an_expected_value_ends_when_its_edit_is_undone(
     stack: WatchedStack, name: str
@@ -90,6 +91,7 @@ def test_finding_without_an_expected_value_ends_when_its_edit_is_undone(
     assert list_ends(stack.scan()) == ["resolved"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("name", "value"), [("Queue", 6), ("Cost", 2)])
 def test_second_edit_without_an_expected_value_ends_only_with_a_deploy(
     stack: WatchedStack, name: str, value: int
@@ -146,6 +148,7 @@ def test_value_that_changes_to_another_unsafe_one_stays_open(stack: WatchedStack
     assert [finding.level for finding in list_open(stack)] == ["critical"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", ["Queue", "Extra"])
 def test_finding_without_an_expected_value_can_be_accepted(stack: WatchedStack, name: str) -> None:
     alert_edit(stack, name)
@@ -190,6 +193,7 @@ def test_rule_covers_a_finding_without_an_expected_value_until_it_is_removed(sta
     assert [finding.level for finding in list_open(stack)] == ["critical"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "has_key"), [("Handler", True), ("Handler", False), ("Function", True)])
 def test_new_capture_proves_nothing(
     stack: WatchedStack, name: str, monkeypatch: pytest.MonkeyPatch, *, has_key: bool
@@ -218,6 +222,7 @@ def test_only_a_strict_command_consults_the_history_and_no_revert_writes_from_it
     assert "could not revert" in revert.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", ["Admin", "Handler", "Function"])
 @pytest.mark.parametrize("is_partial", [True, False])
 def test_finding_follows_its_resource_to_another_logical_id(
@@ -352,6 +357,7 @@ def _replace_queue(stack: WatchedStack) -> None:
     stack.live["Queue"] = 30
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("change", "state"), [(_remove_queue, "removed"), (_replace_queue, "replaced")])
 @pytest.mark.parametrize("is_deleted", [True, False])
 def test_end_keeps_its_severity_unless_the_resource_is_gone(
@@ -495,6 +501,7 @@ def test_second_element_is_alerted_when_the_list_gets_a_secret(
     assert [alert["kind"] for alert in stack.scan()] == ["drift"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("first", "second"),
     [

@@ -136,6 +136,7 @@ def deploy(
     return create
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("form", "request_text", "hours"),
     [
@@ -183,6 +184,7 @@ def fail(deployment: Deployment, failure: str) -> Iterator[None]:
     stacks.faults.clear()
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("failure", FAILURES)
 @pytest.mark.parametrize("form", FORMS)
 def test_failure_that_cannot_be_announced_sets_off_its_alarm_once_each_time(
@@ -198,6 +200,7 @@ def test_failure_that_cannot_be_announced_sets_off_its_alarm_once_each_time(
         assert deployment.run(3)[1] == []
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("folder", ["findings", "events", "latest"])
 @pytest.mark.parametrize(("form", "alarm"), [("listed", "Failed"), ("fleet", "ScannerFailed")])
 def test_successful_scan_that_cannot_store_a_record_sets_off_its_alarm(

@@ -82,6 +82,7 @@ def bundle(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return build(folder / "made", write_wheel(folder, "py3-none-any"), LOCAL_TARGET)
 
 
+@pytest.mark.release
 def test_bundle_is_reproducible(bundle: Path, tmp_path: Path) -> None:
     later = write_wheel(tmp_path, "py3-none-any")
     os.utime(later, (time.time() + 60, time.time() + 60))
@@ -135,6 +136,7 @@ def test_rejects_wheel_for_other_architecture(tmp_path: Path, capfd: pytest.Capt
     assert "not a supported wheel" in capfd.readouterr().err
 
 
+@pytest.mark.release
 def test_source_bundle_excludes_development_files(tmp_path: Path) -> None:
     SourceBundler(LOCAL_TARGET).try_bundle(str(tmp_path / "made"))
     top = {path.name for path in (tmp_path / "made").iterdir()} - {"__pycache__"}
@@ -227,6 +229,7 @@ def test_trimming_preserves_service_model(layer: Path, service: str) -> None:
     assert load_model(trimmed, service) == load_model(Loader(), service)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("region", ["eu-west-1", "cn-north-1", "us-gov-west-1"])
 def test_trimming_preserves_endpoints(layer: Path, region: str) -> None:
     original, trimmed = (

@@ -38,6 +38,7 @@ class TestBootstrap:
         assert (result.exit_code, deploy.commands) == (1, {})
         assert f"cdk-hnb659fds-cfn-exec-role-{ACCOUNT}-{REGION}" in result.output
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("arguments", "answers"), [([], "y\n"), (["--yes"], "")])
     def test_runs_after_the_review(self, deploy: Deploy, arguments: list[str], answers: str) -> None:
         assert deploy.run(*arguments, answers=answers).exit_code == 0
@@ -191,6 +192,7 @@ class TestFailedStacks:
         arguments = ["destroy", "--deployment=Driftwarden"]
         return CliRunner().invoke(program, arguments, answers, catch_exceptions=False)
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize("command", ["deploy", "destroy"])
     @pytest.mark.parametrize("name", ["Driftwarden", "Driftwarden-fleets"])
     @pytest.mark.parametrize(
@@ -251,6 +253,7 @@ class TestRemovedTables:
         name = f"Driftwarden-{suffix}"
         self.templates[name] = create_stack(name, Description="Driftwarden: scanners", Outputs=outputs)
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("config", "removed"),
         [
@@ -267,6 +270,7 @@ class TestRemovedTables:
         (line,) = (line for line in result.output.splitlines() if line.startswith("  "))
         assert removed in line
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("arguments", "answers"), [([], "y\n"), (["--yes"], ""), (["--no-execute"], "")])
     def test_are_named_when_it_goes_on(self, deploy: Deploy, arguments: list[str], answers: str) -> None:
         assert "fleet previews" in deploy.run(*arguments, answers=answers).output

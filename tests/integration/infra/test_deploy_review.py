@@ -124,6 +124,7 @@ class TestQuestion:
         assert (result.exit_code, "deploy" in installed.commands) == (0, True)
         assert f"Driftwarden in {REGION} of account {ACCOUNT} already has these templates." in result.output
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("answers", "status"), [("yes\n", 0), ("no\n", 1), ("\nno\n", 1), ("show\nno\n", 1)]
     )
@@ -186,6 +187,7 @@ class TestQuestion:
         assert "it is not JSON" in " ".join(installed.run(config=CURRENT, answers="no\n").output.split())
         assert "deploy" not in installed.commands
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("status", "asks"),
         [("UPDATE_FAILED", True), ("UPDATE_IN_PROGRESS", True), ("UPDATE_ROLLBACK_COMPLETE", False)],

@@ -222,6 +222,7 @@ def test_revert_role_writes_only_what_reverts_declare_and_locks(template: dict[s
     assert list_allowed_actions(template, "driftwarden-reverter") == list_revert_role_actions(()) | state
 
 
+@pytest.mark.release
 def test_cfn_lint_finds_nothing(synthesized: Path) -> None:
     from cfnlint.api import ManualArgs, lint  # Slow to import.
 

@@ -158,6 +158,7 @@ class TestAuthor:
         assert "By job (role Intruder), " in alert["text"]
         assert "15 minutes" not in alert["text"]
 
+    @pytest.mark.release
     def test_session_name_comes_with_its_whole_role(self, fleet: CreationFleet) -> None:
         role = "ci-" + "r" * 61
         session = "alice" + "x" * 59

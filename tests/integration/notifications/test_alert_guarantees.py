@@ -64,6 +64,7 @@ def _replace_queue(stack: WatchedStack) -> None:
     stack.deploy()
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("name", "end", "state", "text"),
     [
@@ -101,6 +102,7 @@ def test_edit_that_returns_after_a_revert_alerts_again(stack: WatchedStack) -> N
     assert get_kinds(edit(stack, Queue=5)) == ["drift"]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_locked", [True, False])
 @pytest.mark.parametrize("value", [0, 2])
 def test_deploying_other_entries_is_quiet_and_ends_nothing(
@@ -142,6 +144,7 @@ def test_change_during_a_deploy_is_alerted_after_it(stack: WatchedStack, value: 
     assert get_kinds(stack.scan()) == [kind]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "fault", ["PutObject findings/", "PutObject", "late PutObject findings/", "late Publish"]
 )
@@ -174,6 +177,7 @@ def test_alert_that_was_not_recorded_is_superseded(stack: WatchedStack) -> None:
     assert (alert["exitStatus"], get_kinds(alert["notices"])) == (0, ["historyNotSaved"])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("fault", ["PutObject findings/", "late PutObject findings/", "GetObject findings/"])
 def test_end_of_an_unsaved_finding_is_delivered(
     stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, fault: str
@@ -213,9 +217,11 @@ class TestRepeatedEditsWithoutAuthor:
             stack.wait(1)  # No record arrives, so the author is unknown.
             assert stack.scan() == []
 
+    @pytest.mark.sampled(1)
     def test_critical_findings_always_alert(self, stack: WatchedStack) -> None:
         assert all(edit(stack, Ssh=value) for value in (1, 0) * 3)
 
+    @pytest.mark.sampled(1)
     def test_each_value_alerts_and_the_digest_has_each_end(self, stack: WatchedStack) -> None:
         assert len(edit(stack, Proxy=2)) == 1
         (digest,) = run_digest(stack)
@@ -241,6 +247,7 @@ class TestIgnoreFile:
             assert "being migrated" in stack.messages[0]["email"]
             assert not stack.scan()
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         "body", [IGNORE_GROUP, IGNORE_GROUP.replace(b"[[ignore]]", b'[[severity]]\nlevel = "low"')]
     )
@@ -277,6 +284,7 @@ def iter_corrupted(value: Any, garbage: Any) -> Iterator[Any]:
 
 
 class TestCorruptObjects:
+    @pytest.mark.sampled(3)
     @pytest.mark.parametrize("key", [HISTORY, SNAPSHOT, f"{SNAPSHOT}.backup", LEASE, INDEX, LATEST, LOCK])
     def test_one_alert_a_working_scan_and_a_copy(self, stack: WatchedStack, key: str) -> None:
         edit(stack, Function=5)
@@ -294,6 +302,7 @@ class TestCorruptObjects:
         assert edit(stack, "PutObject reports/", Queue=5)
         assert stack.objects[key] == b"{"
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize(
         ("key", "garbage"), [(HISTORY, FUTURE), (HISTORY, ""), (SNAPSHOT, {}), (LEASE, FUTURE), (LEASE, "z")]
     )
@@ -327,6 +336,7 @@ class TestCorruptObjects:
         assert get_kinds(stack.scan() + stack.scan()) == ["notice"]
         assert stack.response["exitStatus"] == 0
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("resources", [None, {"Child": 1}])
     def test_unreadable_parent_does_not_prove_a_destroy(self, stack: WatchedStack, resources: Any) -> None:
         child = STATE.replace("Shop", "Shop~Child")
@@ -350,6 +360,7 @@ class TestCorruptObjects:
         stack.deploy(Function=2)
         assert get_kinds(stack.scan()) == ["resolved"]
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize("resources", [None, [], {"Queue": 1}])
     def test_unreadable_state_resolves_nothing(self, stack: WatchedStack, resources: Any) -> None:
         edit(stack, Queue=5)

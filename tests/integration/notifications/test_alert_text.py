@@ -111,6 +111,7 @@ def test_no_other_update_sends_an_open_critical_finding_again(stack: WatchedStac
     )
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("is_known", [True, False])
 @pytest.mark.parametrize("create", [WatchedStack, WatchedCloudFormationStack])
 def test_acceptance_is_announced_with_its_terms(

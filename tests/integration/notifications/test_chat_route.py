@@ -46,6 +46,7 @@ def test_edit_that_was_undone_during_an_outage_is_one_message(fleet: Shops) -> N
     assert {alert["topic"] for alert in alerts} == {"chat"}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("hours", "titles"), [(1, ["CRITICAL [notice]"]), (25, [])])
 def test_notice_waits_a_day_for_chat(fleet: Shops, hours: int, titles: list[str]) -> None:
     fleet.connect_topics()

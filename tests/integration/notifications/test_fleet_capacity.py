@@ -14,6 +14,7 @@ from tests.support.memory.shops import STACKS, Shops, fleet, new_fleet
 __all__ = ["fleet", "new_fleet"]
 
 
+@pytest.mark.release
 def test_second_fleet_scans_the_stacks_that_a_full_region_leaves_over(
     fleet: Shops, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -187,6 +187,7 @@ class TestDeletedStacks:
             assert fleet.run() + self.delete(fleet, "Preview") == []
         assert [(alert["severity"], alert["stack"]) for alert in fleet.run()] == [("critical", "Preview")]
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("hours", "messages"), [(1, 0), (7 * 24, 1)])
     def test_stack_that_appears_in_an_outage_counts_as_that_old(
         self, fleet: Shops, hours: int, messages: int
@@ -217,6 +218,7 @@ class TestDeletedStacks:
         fleet.wait(6.5 * 24)
         assert self.delete(fleet, "Preview") == []
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(("hours", "edit"), [(7 * 24, {}), (1, {"Policy": PUBLIC})])
     def test_later_stack_is_named_if_it_lived_a_week_or_had_a_severe_finding(
         self, fleet: Shops, hours: int, edit: dict[str, Any]
@@ -250,6 +252,7 @@ class TestTags:
         fleet.fields["connections"]["scanIntervalMinutes"] = 24 * 60  # A daily run skips no stack.
         return fleet.run(0.5, is_scheduled=True)
 
+    @pytest.mark.release
     def test_spread_and_its_end_wait_for_the_digest(self, fleet: Shops) -> None:
         assert summarize(self.tag(fleet, "Shop0")) == [("drift", "low", 1)]
         assert self.tag(fleet, "Shop1", "Shop2") + self.tag(fleet, "Shop1", value="") == []
@@ -261,6 +264,7 @@ class TestTags:
         self.tag(fleet, "Shop0")
         assert len(self.tag(fleet, "Shop1", key="Team")) == 1
 
+    @pytest.mark.release
     def test_each_later_value_of_a_tool_is_in_the_digest(self, fleet: Shops) -> None:
         counts = [len(self.tag(fleet, "Shop0", value=f"hour {hour}", key="LastBackup")) for hour in range(12)]
         (digest,) = run_digest(fleet.account)
@@ -330,6 +334,7 @@ class TestRoutes:
         titles = [alert["content"]["title"] for alert in select(fleet.run(), "chat")]
         assert ["resolved" in title for title in titles] == [False, True]
 
+    @pytest.mark.release
     def test_failed_chat_message_is_reported_and_retried(self, fleet: Shops) -> None:
         fleet.connect_topics()
         fleet.edit("Shop0", VisibilityTimeout=5)

@@ -78,6 +78,7 @@ def test_value_that_becomes_critical_again_alerts_and_opens_a_new_incident(expos
     assert not exposed.scan()
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("answer", ANSWERS)
 def test_answer_closes_the_incident_and_does_not_page(exposed: WatchedStack, answer: str) -> None:
     assert scan(exposed) == (1, 1)
@@ -125,6 +126,7 @@ def test_each_later_value_or_finding_opens_an_incident(exposed: WatchedStack) ->
     assert scan(exposed, only="Group") == (4, 1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "fault",
     [
@@ -145,6 +147,7 @@ def test_repeated_page_keeps_its_incident_beside_a_new_finding(exposed: WatchedS
     assert scan(exposed) == (2, 1)
 
 
+@pytest.mark.sampled(1)
 def test_late_subscriber_gets_the_open_incident_once(exposed: WatchedStack) -> None:
     exposed.empty_topics = {"urgent"}
     exposed.scan()
@@ -173,6 +176,7 @@ def test_unreadable_history_neither_opens_nor_closes_an_incident(exposed: Watche
     assert scan(exposed) == (1, 1)
 
 
+@pytest.mark.sampled(1)
 def test_one_incident_opens_and_closes_whichever_request_fails(exposed: WatchedStack) -> None:
     objects = dict(exposed.objects)
     check = DeliveryCheck(exposed, lambda logical_id, path: f"{logical_id}:{path}")
@@ -257,6 +261,7 @@ class TestSeveralStacks:
         fleet.run()
         assert pager.counts == (2, 1)
 
+    @pytest.mark.release
     def test_incident_survives_the_loss_of_the_fleets_record(self, fleet: Shops, pager: Pager) -> None:
         fleet.account.objects["fleets/all/alerts.json"] = b"{"
         fleet.run()
@@ -272,6 +277,7 @@ class TestSeveralStacks:
         assert pager.counts == (1, 1)
 
 
+@pytest.mark.sampled(1)
 def test_alerta_opens_and_closes_one_incident(exposed: WatchedStack) -> None:
     """Runs Alerta's receiver and its state machine. Its server would also need a database."""
     from alerta.app import alarm_model, config

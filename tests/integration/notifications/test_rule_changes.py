@@ -155,6 +155,7 @@ def test_scan_with_outdated_rules_does_not_announce_a_change_back(
     assert (len(stacks.scan()), scan_all(stacks)) == (1, [])
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("fault", ["Publish", "PutObject rules/", "GetObject rules/"])
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_failure_is_an_error_and_leaves_the_change_due(
@@ -190,6 +191,7 @@ def test_change_is_sent_again_if_its_sender_did_not_finish(stacks: WatchedStack)
     assert scan_all(stacks) == NEW_RULE
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("before", "after", "expected"),
     [

@@ -22,6 +22,7 @@ KINDS_OF_REQUEST = (
 )
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("create", "only"),
     [(WatchedStack, ""), (FleetStack, ""), (FleetStack, "Group")],

@@ -174,6 +174,7 @@ def test_cloudformation_stack_does_not_pass_as_a_new_cdkd_stack(queue: ShopStack
     assert (result.status, "--source cloudformation" in result.out) == (2, True)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("live", "declared", "state"),
     [

@@ -147,6 +147,7 @@ def includes_resource(scan: dict[str, Any], case: EventCase) -> bool:
     return not touched or not touched.isdisjoint(case.resources or case.stack)
 
 
+@pytest.mark.sampled(4)
 @for_each_case(EventCase, lambda case: case.expect == "scan at once")
 def test_write_starts_a_scan_at_once(case: EventCase, fleet: EventAccount) -> None:
     (scan,) = fleet.make_call()
@@ -157,23 +158,27 @@ def test_write_starts_a_scan_at_once(case: EventCase, fleet: EventAccount) -> No
         assert case.secret not in str([scan, fleet.queues, fleet.objects])
 
 
+@pytest.mark.sampled(6)
 @for_each_case(EventCase, lambda case: case.expect == "scan by the next run")
 def test_write_starts_a_scan_by_the_next_run(case: EventCase, fleet: EventAccount) -> None:
     is_scanned = any(includes_resource(scan, case) for scan in fleet.make_call())
     assert is_scanned or fleet.run_schedule()
 
 
+@pytest.mark.sampled(1)
 @for_each_case(EventCase, lambda case: case.expect == "no scan at once")
 def test_ordinary_call_starts_no_scan_at_once(case: EventCase, fleet: EventAccount) -> None:
     assert fleet.make_call() == []
 
 
+@pytest.mark.sampled(1)
 @for_each_case(EventCase, lambda case: case.expect == "no scan")
 def test_unrelated_write_starts_no_scan(case: EventCase, fleet: EventAccount) -> None:
     assert fleet.make_call() == []
     assert not fleet.run_schedule()
 
 
+@pytest.mark.sampled(2)
 @for_each_case(EventCase, lambda case: case.expect == "few scans")
 def test_twelve_frequent_writes_start_at_most_four_scans(case: EventCase, fleet: EventAccount) -> None:
     assert sum(fleet.run_scan(scan) for _ in range(12) for scan in fleet.make_call()) <= 4

@@ -198,6 +198,7 @@ def test_hidden_number_of_fn_sub_hides_no_other_edit(account: Account, machine: 
     assert machine.read()["States"]["Pause"]["Seconds"] == DELAY
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("form", ["json", "string"])
 @pytest.mark.parametrize("delay", [DELAY, *HIDDEN.values()], ids=["known", *HIDDEN])
 def test_definition_that_becomes_comparable_has_no_drift(

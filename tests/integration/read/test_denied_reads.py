@@ -113,6 +113,7 @@ def test_unread_property_is_incomplete_and_not_removed(bucket: Bucket) -> None:
     assert (report["exitStatus"], report["findings"]) == (2, [])
 
 
+@pytest.mark.sampled(1)
 def test_unread_property_does_not_enter_the_first_snapshot(bucket: Bucket) -> None:
     bucket.s3.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Suspended"})
     bucket.scan("GetPublicAccessBlock", "GetBucketVersioning")
@@ -121,6 +122,7 @@ def test_unread_property_does_not_enter_the_first_snapshot(bucket: Bucket) -> No
     assert list(get_changes(bucket.scan())) == ["Data.PublicAccessBlockConfiguration.BlockPublicAcls"]
 
 
+@pytest.mark.sampled(1)
 def test_snapshot_keeps_an_unread_property_across_a_deploy(bucket: Bucket) -> None:
     bucket.s3.put_bucket_encryption(Bucket="data", ServerSideEncryptionConfiguration=ENCRYPTION)
     bucket.scan()
@@ -153,6 +155,7 @@ def test_revert_needs_a_complete_read(bucket: Bucket) -> None:
     assert bucket.run().status == 0
 
 
+@pytest.mark.sampled(1)
 def test_finding_can_be_accepted_during_a_denial(bucket: Bucket) -> None:
     bucket.s3.create_bucket(Bucket="control")
     bucket.set_block(BlockPublicPolicy=False)

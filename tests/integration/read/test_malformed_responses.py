@@ -291,6 +291,7 @@ def list_incorrect_results(type_name: str, fault: str, monkeypatch: pytest.Monke
     return wrong
 
 
+@pytest.mark.sampled(40)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("type_name", TYPES)
 def test_malformed_response_fails_read_and_names_operation(

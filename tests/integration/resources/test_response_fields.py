@@ -82,6 +82,7 @@ def _skip_children(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("type_name", build_type_cases(SPECS, FEW_TYPES))
 def test_each_changed_field_is_reported_or_listed(type_name: str) -> None:
     editor = ResponseEditor(SPECS[type_name])
@@ -94,6 +95,7 @@ def test_each_changed_field_is_reported_or_listed(type_name: str) -> None:
     assert listed.keys() - existing == set(), "No response has these listed fields."
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     "spec", [spec for spec in READABLE_TYPES if spec.creation_marker], ids=lambda spec: spec.name
 )

@@ -122,6 +122,7 @@ def test_removal_is_reported_unless_a_stack_update_made_it(account: Account) -> 
     assert [account.find_drift(), account.find_drift()] == [["Host:Tags.team"]] * 2
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "code",
     ["InvalidLaunchTemplateId.NotFound", "InvalidLaunchTemplateId.VersionNotFound", "UnauthorizedOperation"],

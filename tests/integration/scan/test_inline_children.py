@@ -34,6 +34,7 @@ def topic(shop: ShopStack) -> str:
     return arn
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     "options",
     [

@@ -48,6 +48,7 @@ def count_comparisons(case: LongList, template: Path) -> dict[str, int]:
     return counts
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("build", LONG_LISTS)
 def test_comparisons_grow_with_the_length_and_not_with_its_square(
     build: Callable[[int], LongList], tmp_path: Path
@@ -58,6 +59,7 @@ def test_comparisons_grow_with_the_length_and_not_with_its_square(
     assert {step: count for step, count in long.items() if count > 5 * short[step]} == {}
 
 
+@pytest.mark.release
 def test_edit_of_an_undeclared_field_is_found_in_a_list_that_is_longer_than_a_stored_text(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -289,6 +289,7 @@ def test_untouched_readbacks_have_no_undeclared_values() -> None:
     )
 
 
+@pytest.mark.release
 def test_children_that_services_create_are_quiet() -> None:
     cases = CORPUS / "open" / "service-children.jsonl"
     check_all_right(run_scorer(TOOLS / "score_recordings.py", cases))

@@ -98,6 +98,7 @@ def test_sources_find_the_same_edits() -> None:
     assert list_rows_below_parity(found) == {}
 
 
+@pytest.mark.release
 @needs_corpus
 @pytest.mark.recorded
 def test_sources_find_the_same_edits_of_recorded_resources() -> None:

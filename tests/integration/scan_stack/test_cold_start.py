@@ -49,6 +49,7 @@ def loaded_modules() -> frozenset[str]:
     return frozenset(process.stdout.split())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("module", "reason"), EAGER_MODULES.items())
 def test_module_is_imported_eagerly(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
     assert module in loaded_modules, reason

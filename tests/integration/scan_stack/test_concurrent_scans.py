@@ -74,6 +74,7 @@ def has_orders_open(shop: ShopStack) -> bool:
     return "Orders" in json.dumps(history) and shown == ["Orders"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("has_lease", [True, False], ids=["with lease", "lease denied"])
 def test_change_during_concurrent_scans_is_alerted_and_stored(
     shop: ShopStack, deny_writes: Callable[..., None], has_lease: bool

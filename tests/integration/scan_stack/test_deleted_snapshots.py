@@ -245,6 +245,7 @@ def test_history_of_an_earlier_release_learns_of_its_snapshot_silently(shop: Wat
     assert list_notices(shop.scan()) == DELETED
 
 
+@pytest.mark.release
 def test_fleet_announces_many_deletions_in_one_message(new_fleet: Shops) -> None:
     new_fleet.deploy(*(f"Till{number}" for number in range(24)))
     assert new_fleet.run() == []

@@ -11,6 +11,7 @@ from tests.support.memory.unmanaged import CLOUDFORMATION, CreationFleet
 from tests.support.scan.cloudtrail_records import build_role_session
 
 
+@pytest.mark.release
 def test_month_of_deploys_sends_no_alert(monkeypatch: pytest.MonkeyPatch) -> None:
     fleet = CreationFleet(monkeypatch)
     account = fleet.account

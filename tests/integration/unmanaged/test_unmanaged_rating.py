@@ -113,6 +113,7 @@ def scan_resources(created: list[UnmanagedResource]) -> StackReport:
     return report
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("is_public", "level"), [(True, "critical"), (False, "low")])
 def test_only_public_resources_are_critical(is_public: bool, level: str) -> None:
     created = [

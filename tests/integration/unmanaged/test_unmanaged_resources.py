@@ -82,6 +82,7 @@ def test_critical_resource_also_goes_to_chat(fleet: CreationFleet) -> None:
     assert sorted(alert["topic"] for alert in fleet.run_hours(3)) == ["alerts", "chat"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("is_scheduled", [True, False])
 def test_harmless_resource_is_one_low_finding_without_an_alert(
     fleet: CreationFleet, is_scheduled: bool
@@ -140,6 +141,7 @@ def test_later_critical_edit_alerts_with_its_own_author(fleet: CreationFleet) ->
     assert fleet.levels == {"Role-worker": "low"}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("end", ["deleted", "imported into stack Jobs"])
 def test_finding_ends_and_the_placeholder_leaves_the_fleet(fleet: CreationFleet, end: str) -> None:
     role = fleet.create_admin_role("worker")
@@ -342,6 +344,7 @@ def test_role_whose_record_is_too_large_to_name_it_is_announced_once(fleet: Crea
     assert SECRET not in str([notice, fleet.account.objects])
 
 
+@pytest.mark.release
 def test_corrupt_watchlist_is_announced_and_keeps_the_findings(fleet: CreationFleet) -> None:
     fleet.create_admin_user("backup")
     fleet.run_hours()

@@ -83,6 +83,7 @@ def set_filter(topic: str, policy: dict[str, Any], scope: str) -> None:
 
 
 class TestSubscriptions:
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize("topic", [*OWN_TOPICS, APPLICATION_TOPIC])
     def test_warns_about_an_attribute_filter_on_its_own_topics(self, topic: str) -> None:
         set_filter(topic, {"severity": ["critical"]}, "MessageAttributes")

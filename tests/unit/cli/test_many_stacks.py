@@ -105,6 +105,7 @@ def test_progress_estimates_total_across_sources() -> None:
     assert max(updates) == (300 * RESOURCES, 300 * RESOURCES)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "options", [("--json",), ("--format", "jsonl"), ("--format", "csv"), ()], ids=" ".join
 )

@@ -50,6 +50,7 @@ def loaded_modules() -> frozenset[str]:
     return frozenset(result.stdout.split())
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
 def test_detection_does_not_import_module(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
     assert "driftwarden.scan.stack" in loaded_modules

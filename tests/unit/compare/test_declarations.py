@@ -142,6 +142,7 @@ def needs_name_rule(context: PropertyContext) -> bool:
     return context.is_named_property and not (has_rule or context.is_free_form)
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_generic_unordered_names_are_needed_by_four_types_or_recursively() -> None:
     contexts = [

@@ -243,6 +243,7 @@ def test_no_name_path_value_or_reason_can_forge_a_line(document: Factory, findin
 LONG = ("x" * 100_000, "\u202e" * 10_000, '\\"' * 10_000, ["é" * 500] * 50)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "count"), [*((value, count) for value in LONG for count in (1, 100)), ("ok", 1), ("ok", 2_000)]
@@ -259,6 +260,7 @@ def test_fits_sns_limit_and_counts_omissions(
     assert notification.text.count("\n  P[") + sum(map(int, omitted)) == count
 
 
+@pytest.mark.release
 @pytest.mark.slow
 def test_thousands_of_hostile_names_in_every_list_fit(document: Factory, finding: Factory) -> None:
     many = [

@@ -89,6 +89,7 @@ def measure(folder: Path, pages: list[str], sizes: list[tuple[int, int]]) -> Any
     return json.loads(process.stdout.partition("<body>")[2].partition("</body>")[0])
 
 
+@pytest.mark.release
 def test_first_screen_has_several_entries_on_a_desktop_and_two_on_a_phone(tmp_path: Path) -> None:
     pages = render_sample_pages()
     for name, page in pages.items():

@@ -15,6 +15,7 @@ from scripts.generate.field_coverage import (
 from scripts.generate.schema_history import is_below, iter_leaf_paths
 
 
+@pytest.mark.sampled(19)
 @pytest.mark.slow
 @pytest.mark.parametrize("spec", READABLE_TYPES, ids=lambda spec: spec.name)
 def test_every_readable_field_is_read_or_exempt(spec: ResourceType, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -109,6 +109,7 @@ def find_deprecated(model: Mapping[str, Any], names: set[str]) -> Iterator[str]:
                 yield f"{name}.{field}"
 
 
+@pytest.mark.release
 def test_no_deprecated_operation_or_field_is_used() -> None:
     modules: dict[Path, set[str]] = defaultdict(set)
     for path in FUNCTIONS.rglob("*.py"):

@@ -52,6 +52,7 @@ def matches(name: str, shape: Shape, pattern: Sequence[str], depth: int = 0) -> 
     return not rest or has_free_keys or any(matches(*field, rest, depth + 1) for field in nested)
 
 
+@pytest.mark.sampled(28)
 @pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.id)
 def test_each_path_names_a_field_that_a_reader_returns(rule: BuiltinRule) -> None:

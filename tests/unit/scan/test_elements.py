@@ -99,6 +99,7 @@ def test_element_is_ignored_selected_and_accepted_alone(path: str, is_captured: 
     assert [*scan(record, live, acceptances={"It": (acceptance,)})] == [other]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("path", LISTS)
 @pytest.mark.parametrize("loses_capture", [True, False])
 def test_live_element_stays_a_finding_until_it_is_declared(path: str, loses_capture: bool) -> None:

@@ -51,6 +51,7 @@ def test_seed_decides_the_sample() -> None:
     assert draw(1) == draw(1) != draw(2)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("check", "exit_code", "output"),

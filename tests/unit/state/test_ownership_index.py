@@ -91,6 +91,7 @@ def test_stack_of_the_same_name_in_the_other_source_is_an_owner(account: Account
     assert list_owners(account.check(SourceKind.CLOUDFORMATION)) == ["Shop"]
 
 
+@pytest.mark.release
 def test_cold_check_of_a_thousand_unchanged_stacks_loads_none(account: Account) -> None:
     for number in range(470):
         child = account.cloudformation.deploy(f"Child{number}", FEED if number < 60 else {})

@@ -109,6 +109,7 @@ def test_retained_resource_alerts_without_a_secret_that_another_resource_declare
 
 
 class TestUncheckedStack:
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("block", [deny_state_bucket, corrupt_state, start_endless_deploy])
     def test_each_resource_waits_for_one_more_run(
         self, fleet: CreationFleet, monkeypatch: pytest.MonkeyPatch, block: Callable[..., None]
@@ -211,6 +212,7 @@ class TestNewUser:
 
         assert "administrator access is granted" in alert["subject"]
 
+    @pytest.mark.release
     def test_acceptance_does_not_cover_later_administrator_access(self, fleet: CreationFleet) -> None:
         create_user(fleet, "backup")
         fleet.run_hours(3)
@@ -223,6 +225,7 @@ class TestNewUser:
 
         assert "administrator access is granted" in alert["subject"]
 
+    @pytest.mark.release
     def test_subject_of_a_new_administrator_names_its_access(self, fleet: CreationFleet) -> None:
         fleet.create_admin_user("backup")
         (alert,) = fleet.run_hours(3)

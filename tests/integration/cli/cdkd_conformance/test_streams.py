@@ -12,6 +12,7 @@ from tests.support.cli.cdkd_account import (
 )
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("outcome", "arguments", "texts"),
     [

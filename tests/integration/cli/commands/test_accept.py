@@ -69,6 +69,7 @@ def alerts(watched: WatchedStack, monkeypatch: pytest.MonkeyPatch) -> list[dict[
     return sent
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "value"), EDITS)
 def test_accepted_finding_is_quiet_until_it_is_withdrawn(
     watched: WatchedStack,
@@ -95,6 +96,7 @@ def test_accepted_finding_is_quiet_until_it_is_withdrawn(
     assert watched.response["exitStatus"] == 0
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("name", "value"), EDITS)
 @pytest.mark.parametrize("is_from_drift", [False, True], ids=["accept", "drift"])
 def test_withdrawal_works_without_a_scanner_and_after_a_deploy(
@@ -111,6 +113,7 @@ def test_withdrawal_works_without_a_scanner_and_after_a_deploy(
     assert "is not accepted" in withdraw(watched, name).err
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "value"), EDITS)
 def test_local_file_accepts_each_kind_of_value_and_nothing_is_stored(
     watched: WatchedStack, tmp_path: Path, name: str, value: int
@@ -206,6 +209,7 @@ def test_declined_question_and_missing_reason_write_nothing(
     assert (declined.status, list_entries(watched)) == (1, [])
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("is_local", [True, False])
 def test_critical_finding_needs_its_id(watched: WatchedStack, tmp_path: Path, *, is_local: bool) -> None:
     options = []
@@ -252,6 +256,7 @@ class TestSeveralFindings:
         watched.scan()
         return [get_id(watched, "Queue"), get_id(watched, "Cost")]
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize("selection", ["ids", "stack", "pattern", "stack and id"])
     def test_are_accepted_until_a_day_without_a_change_of_the_state(
         self, watched: WatchedStack, ids: list[str], selection: str
@@ -309,6 +314,7 @@ class TestSeveralFindings:
         assert (result.status, "unfinished or failed" in result.out, list_entries(watched)) == (2, True, [])
         assert respond(watched, "accept", ids[1], *CONFIRMED).status == 0
 
+    @pytest.mark.sampled(1)
     def test_end_date_that_an_earlier_rule_outlasts_is_named(
         self, watched: WatchedStack, ids: list[str]
     ) -> None:

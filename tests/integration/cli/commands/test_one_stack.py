@@ -197,6 +197,7 @@ class TestScan:
             assert ("No new alert" in again, "announces" in again) == (bool(rows), False)
             assert shops.run() == []
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("empty_topics", "fault", "expected"),
         [
@@ -342,6 +343,7 @@ class TestFleetStack:
         assert "is not watched.\nFleet all excludes Shop2: a sandbox." in explain("Shop2")
         assert "a sandbox" in invoke("scan", "Shop2").err
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("arguments", "reason"),
         [

@@ -53,6 +53,7 @@ def list_messages(alerts: list[Any]) -> list[str]:
 
 
 class TestExclusions:
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize(
         ("pattern", "level"), [("Shop0", "critical"), ("Shop[1-3]", "high"), ("*", "critical")]
     )
@@ -127,6 +128,7 @@ class TestExclusions:
         assert drop_expired(exclusions, midnight - timedelta(seconds=1)) == [*exclusions]
         assert drop_expired(exclusions, midnight) == []
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("obstacle", ["", "record is not writable", "file is lost"])
     def test_stack_is_watched_again_after_the_last_day(self, fleet: Shops, obstacle: str) -> None:
         last_day = str(datetime.now(UTC).date() + timedelta(days=2))
@@ -145,6 +147,7 @@ class TestExclusions:
         assert obstacle or list_messages(alerts) == [f"Ended exclusion: Shop0 until {last_day}"]
         assert "Excluded" not in run("status").out
 
+    @pytest.mark.release
     def test_only_a_later_last_day_is_announced(self, fleet: Shops) -> None:
         def until(year: int) -> bytes:
             return exclude("Shop0", expires=f"{year}-01-31")
@@ -225,6 +228,7 @@ def test_removed_rule_reopens_its_findings_in_the_next_run(fleet: Shops) -> None
 
 
 class TestInvalidFile:
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("has_versions", [True, False])
     def test_one_alert_and_nothing_reopens(self, fleet: Shops, has_versions: bool) -> None:
         fleet.subscribe("Shop2")
@@ -364,6 +368,7 @@ class TestSeveralStacks:
         fleet.edit(*STACKS[:3], VisibilityTimeout=5)
         fleet.run()
 
+    @pytest.mark.sampled(1)
     @pytest.mark.parametrize("verb", ["accept", "ignore"])
     def test_ids_need_no_access_to_their_resources(self, fleet: Shops, verb: str) -> None:
         ids = [list_findings()[stack]["id"] for stack in STACKS[:2]]
@@ -439,6 +444,7 @@ class TestIgnoreCommand:
         assert fleet.account.objects[FILE] == before
         assert "No rule" in run("ignore", finding, "--withdraw", "--yes").err
 
+    @pytest.mark.release
     def test_rule_outlasts_the_value_until_it_is_withdrawn(self, fleet: Shops) -> None:
         fleet.edit("Shop0", VisibilityTimeout=5)
         fleet.run()

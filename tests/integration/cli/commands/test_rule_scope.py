@@ -83,6 +83,7 @@ def test_each_finding_of_one_command_gets_its_own_rule(twins: Shops, ids: dict[s
     assert list_limits(twins) == [(ACCOUNT, EU), (ACCOUNT, US)]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("options", [("--all-stacks",), ("--by", "Tuner", "--stack", "Shop0")])
 def test_wider_rule_applies_in_every_account_and_region(
     twins: Shops, ids: dict[str, str], options: tuple[str, ...]

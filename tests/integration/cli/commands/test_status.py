@@ -56,6 +56,7 @@ def test_lists_one_row_per_finding_and_filters(stack: WatchedStack) -> None:
     assert invoke_cli_without_capsys("status", "Shpo").status == 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("columns", [60, 80, 120])
 @pytest.mark.parametrize("command", ["status --all", "status --all --verbose", "history"])
 def test_output_fits_the_terminal_and_keeps_ids_whole(
@@ -122,6 +123,7 @@ def test_stack_page_offers_the_revert_through_the_gate(
         assert (command in re.sub("</?span>", "", pages[-1])) == has_gate
 
 
+@pytest.mark.release
 def test_every_format_says_what_happened(stack: WatchedStack) -> None:
     stack.live |= {"Queue": 90, "Ssh": 1}
     stack.scan()

@@ -106,6 +106,7 @@ def test_late_authors_do_not_change_the_times(shop: MemoryDeployment) -> None:
     assert export("--search", "SetQueueAttributes") == [line]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("timeout", "author"), [(60, "job"), (90, "eve")])
 @pytest.mark.parametrize("last_day", ["2027-01-05", "2027-03-01"])
 def test_repeated_acceptance_keeps_the_author_of_the_value(
@@ -227,6 +228,7 @@ def test_corrupt_finding_history_is_named_in_the_file(shop: MemoryDeployment, fi
     assert SECRET not in str(invalid)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.usefixtures("finding")
 @pytest.mark.parametrize("is_readable", [True, False])
 @pytest.mark.parametrize(

@@ -106,6 +106,7 @@ def test_revert_resets_nothing_else(pool: Pool, edited: dict[str, Any], expect: 
     assert params["UserPoolTags"] == POOL_FIELDS["UserPoolTags"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("edit", "drifted", "written"),
     [

@@ -111,6 +111,7 @@ FACTORIES: dict[str, Callable[[Network], str]] = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("resource_type", FACTORIES)
 def test_sends_only_tag_difference(network: Network, resource_type: str) -> None:
     created = FACTORIES[resource_type](network)

@@ -280,6 +280,7 @@ class TestUser:
         text = json.dumps(inline["PolicyDocument"])
         self.iam.put_user_policy(UserName="clerk", PolicyName=inline["PolicyName"], PolicyDocument=text)
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize(
         ("edit", "path", "written"),
         [

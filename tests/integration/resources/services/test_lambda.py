@@ -85,6 +85,7 @@ class TestFunction:
     def configure(self, **values: Any) -> None:
         self.client.update_function_configuration(**NAME, **values)
 
+    @pytest.mark.sampled(2)
     @pytest.mark.parametrize(
         ("edit", "path", "sent"),
         [

@@ -16,6 +16,7 @@ def deploy(account: Account, access_control: str) -> None:
     account.cfn.deploy("Shop", {"Assets": ("AWS::S3::Bucket", "assets", {"AccessControl": access_control})})
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("access_control", ["Private", "BucketOwnerRead", "BucketOwnerFullControl"])
 def test_acl_without_grants_to_others_is_compared(account: Account, access_control: str) -> None:
     deploy(account, access_control)

@@ -49,6 +49,7 @@ def fail_before_queue(account: Account) -> FakeStack:
     return start_update(account, {"Jobs": queue, "Lookup": CUSTOM}, "UPDATE_FAILED")
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("status", "row_status"), FAILURES)
 def test_failure_is_one_notice_and_an_edit_still_alerts(
     account: Account, run_scanner: Scanner, status: str, row_status: str
@@ -69,6 +70,7 @@ def test_failure_is_one_notice_and_an_edit_still_alerts(
         assert command not in text
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("row_status", ["DELETE_COMPLETE", "DELETE_FAILED", "CREATE_FAILED"])
 def test_resource_that_should_not_exist_is_neither_drift_nor_a_gap(
     account: Account, run_scanner: Scanner, row_status: str
@@ -82,6 +84,7 @@ def test_resource_that_should_not_exist_is_neither_drift_nor_a_gap(
     assert account.run("drift", "Shop").status == 0
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("row_status", ["DELETE_COMPLETE", "DELETE_FAILED"])
 def test_finding_ends_with_its_resource(account: Account, run_scanner: Scanner, row_status: str) -> None:
     stack = account.deploy_queue({"VisibilityTimeout": 45})
@@ -119,6 +122,7 @@ def test_stack_that_failed_before_its_first_scan_gets_a_snapshot(
     assert [alert["kind"] for alert in run_scanner()] == ["drift"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("evidence", ["event", "snapshot"])
 def test_unreached_resource_drifts_only_by_an_edit(
     account: Account, run_scanner: Scanner, evidence: str
@@ -161,6 +165,7 @@ def test_new_value_is_no_drift_if_the_old_template_is_served(
     assert account.find_drift() == ["Jobs:VisibilityTimeout"]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("evidence", ["event", "snapshot"])
 @pytest.mark.parametrize("is_removed", [False, True])
 def test_port_that_the_update_would_close_does_not_alert(

@@ -28,6 +28,7 @@ def capture(shop: ShopStack, path: str, value: Any, *sides: str) -> None:
     shop.write_state()
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("sides", [(), ("properties",)], ids=["undeclared", "declared"])
 @pytest.mark.parametrize("path", ["NewSetting", "RuntimeConfig", "TracingConfig.NewField"])
 def test_captured_field_that_is_never_read_is_a_gap(

@@ -258,6 +258,7 @@ def to_lifecycle_rule(rule: Any) -> dict[str, Any]:
     return request | {"AbortIncompleteMultipartUpload": rule["AbortIncompleteMultipartUpload"]}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("app", "updates"), [(CDK_APP, CDK_UPDATES), (SAM_APP, SAM_UPDATES)], ids=["CDK", "SAM"]
 )

@@ -69,6 +69,7 @@ def topic(
     return topic
 
 
+@pytest.mark.sampled(1)
 def test_two_pending_subscriptions_are_confirmed_without_an_alert(topic: Topic) -> None:
     assert len(topic.scan((PENDING, ANN), (PENDING, BOB))) == 1
 
@@ -88,6 +89,7 @@ def test_new_pending_subscription_alerts_at_the_path_of_a_confirmed_one(topic: T
     assert states == {f"Subscriptions.{PENDING}": "new", "Subscriptions.one": "persisting"}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("topic", ["without a key"], indirect=True)
 @pytest.mark.parametrize(
     ("before", "after"),

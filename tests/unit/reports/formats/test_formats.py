@@ -160,6 +160,7 @@ class TestMarkdown:
         scan.findings[:] = [row]
         assert f"| ``` `a``b` ({row.resource_type}) ``` |" in render("markdown", scan)
 
+    @pytest.mark.release
     @pytest.mark.slow
     def test_fits_github_comment_limit(self, make_large_view: Callable[[int], ScanReport]) -> None:
         text = render("markdown", make_large_view(2000))

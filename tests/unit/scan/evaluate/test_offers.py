@@ -131,6 +131,7 @@ CONDITIONAL_REFUSALS = [
 VALUE_KINDS: list[list[Any]] = [[ABSENT, 1, 2], [ABSENT, "a"], [[], ["a"]], [ABSENT, {"A": "a"}]]
 
 
+@pytest.mark.sampled(20)
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "path", "text"), CONDITIONAL_REFUSALS)
 def test_offer_agrees_with_each_declared_refusal(kind: str, path: str, text: str) -> None:

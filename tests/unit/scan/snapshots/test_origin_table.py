@@ -166,6 +166,7 @@ def check_alert(shop: Shop, name: str) -> None:
     assert (shop.scan(), shop.is_drifted) == ([], True)
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("name", VALUES)
 @pytest.mark.parametrize("signal", ADOPTED)
 def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, signal: str, name: str) -> None:
@@ -219,6 +220,7 @@ def test_any_matching_critical_entry_prevents_adoption(
     assert shop.is_drifted is not is_adopted
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", VALUES)
 @pytest.mark.parametrize("signal", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
 def test_change_between_two_later_scans_alerts(
@@ -231,6 +233,7 @@ def test_change_between_two_later_scans_alerts(
     check_alert(shop, name)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("name", VALUES)
 @pytest.mark.parametrize("signal", ["deploy", "failed deploy", "failed deletion", "rolled-back deploy"])
 def test_open_finding_stays_open(monkeypatch: pytest.MonkeyPatch, signal: str, name: str) -> None:

@@ -103,6 +103,7 @@ def test_ended_value_is_never_expected(resource: AcceptedResource) -> None:
     assert [item.expected for item in resource.differences] != [acceptance.value]
 
 
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("live", ["original", "accepted", "other"])
 def test_deploy_does_not_revive_it(resource: AcceptedResource, live: str) -> None:
     assert resource.scan() == resource.scan(resource.original) == []
