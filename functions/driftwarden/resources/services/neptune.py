@@ -43,7 +43,7 @@ DB_CLUSTER = build_cluster_type(
     {
         "AssociatedRoles": ROLES,
         "DBPort": Prop(response_path="Port"),
-        "GlobalClusterIdentifier": Prop(),
+        "GlobalClusterIdentifier": global_cluster.MEMBERSHIP,
         "IamAuthEnabled": Prop(
             response_path="IAMDatabaseAuthenticationEnabled",
             write=MODIFY_CLUSTER,

@@ -12,14 +12,14 @@ from driftwarden.resources.spec.attached_values import attached_by
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.citations import RECORDED, SCHEMA_DESCRIPTION, TERRAFORM
 from driftwarden.resources.spec.comparison import KeyedList
-from driftwarden.resources.spec.controllers import accept_attached
+from driftwarden.resources.spec.controllers import ControlledValue, accept_attached, accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import SiblingLookup
+from driftwarden.resources.spec.siblings import SiblingLookup, refers_to
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
 from driftwarden.resources.spec.watched import WatchedField, watch_elements
@@ -53,6 +53,11 @@ _EXCLUSIONS: Final = (
     "VpcLattice",
     "VpcPeering",
 )
+
+
+def _has_declared_encryption_control(value: ControlledValue) -> bool:
+    controls = value.all_stacks.find_by_type("AWS::EC2::VPCEncryptionControl")
+    return any(refers_to(control.properties.get("VpcId"), value.record) for control in controls)
 
 
 def _convert_encryption_control(control: Mapping[str, Any]) -> dict[str, Any]:
@@ -192,7 +197,11 @@ VPC = ParentType(
         ),
         "Tags": Prop(tag_list, write=TAGS),
         "VpcEncryptionControl": Prop(
-            drop_empty_result(_convert_encryption_control), response_path="EncryptionControl"
+            drop_empty_result(_convert_encryption_control),
+            response_path="EncryptionControl",
+            controlled_by=accept_if(_has_declared_encryption_control),
+            survives_deploy=True,
+            evidence="CreateVpcEncryptionControl reference",
         ),
     },
     writes=(_ENABLE_DNS, _HOST_NAMES, _DISABLE_DNS, _VPC_TENANCY, TAGS),

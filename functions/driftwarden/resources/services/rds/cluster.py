@@ -225,11 +225,7 @@ DB_CLUSTER = ParentType(
             controlled_by=accept_if(maintenance.is_cluster_upgrade),
             evidence="CreateDBCluster reference",
         ),
-        "GlobalClusterIdentifier": Prop(
-            controlled_by=accept_if(global_cluster.is_declared_global_cluster),
-            survives_deploy=True,
-            evidence="CreateGlobalCluster reference",
-        ),
+        "GlobalClusterIdentifier": global_cluster.MEMBERSHIP,
         "Iops": Prop(write=_MODIFY_IMMEDIATELY, refuse=modify.UNSET_REFUSAL, warn=modify.STORAGE_WARNING),
         "KmsKeyId": Prop(),
         "ManageMasterUserPassword": replace(

@@ -25,9 +25,17 @@ def _list_global_clusters(value: ControlledValue) -> list[str]:
     ]
 
 
-def is_declared_global_cluster(value: ControlledValue) -> bool:
+def _is_declared_global_cluster(value: ControlledValue) -> bool:
     """Match the global cluster that the stack creates from this cluster."""
     return value.actual in _list_global_clusters(value)
+
+
+MEMBERSHIP: Final = Prop(
+    controlled_by=accept_if(_is_declared_global_cluster),
+    survives_deploy=True,
+    evidence="CreateGlobalCluster reference",
+)
+"""The `GlobalClusterIdentifier` of a cluster."""
 
 
 def resolve_replication_source(value: ControlledValue) -> Any:
