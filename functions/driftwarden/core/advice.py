@@ -87,7 +87,7 @@ SOURCE_ADVICE: Final = {
         "its data",
         accept_prompt="Accept {values} of {stack}, without changing its template",
         accepted="{stack}: {values} accepted. CloudFormation does not know the accepted values and may "
-        "overwrite them. To keep them, put them into the template",
+        "overwrite them. To put them into the template, use `driftwarden keep`",
     ),
 }
 

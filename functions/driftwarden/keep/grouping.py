@@ -6,7 +6,7 @@ kept or refused together. Two queues that share a parameter can be kept only in 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -55,7 +55,7 @@ def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[KeepCan
     """Try one patch for all findings of a resource, and then one for each part that can be kept alone."""
     independent = [item for item in items if item.is_independent]
     dependent = [item for item in items if not item.is_independent]
-    if blocker := _find_refused_dependency(progress, items[0]):
+    if blocker := find_refused_dependency(progress.refused, items[0]):
         progress = progress.with_refused(dependent, build_dependency_refusal(blocker))
 
     has_several_parts = bool(independent) and len(items) > 1
@@ -72,9 +72,9 @@ def _keep_resource(patcher: Patcher, progress: Progress, items: Sequence[KeepCan
     return progress
 
 
-def _find_refused_dependency(progress: Progress, item: KeepCandidate) -> KeepCandidate | None:
+def find_refused_dependency(refused: Iterable[KeepCandidate], item: KeepCandidate) -> KeepCandidate | None:
     """Return a refused finding on which the other findings of the item's resource may depend."""
-    for other in progress.refused:
+    for other in refused:
         if other.is_selected and not other.is_independent and other.has_same_resource(item):
             return other
     return None

@@ -18,10 +18,11 @@ def find_no_asset(_key: str) -> None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeSet:
-    """The logical ids that a change set lists, and those of them that it certainly replaces."""
+    """The logical ids that a change set lists, and those whose `Replacement` is `True` or `False`."""
 
     listed: frozenset[str] = frozenset()
     replaced: frozenset[str] = frozenset()
+    not_replaced: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,6 +10,7 @@ from typing import Any
 import boto3
 import pytest
 
+from driftwarden.core.model import LiveResource
 from driftwarden.findings.model.finding import CLOSURE_REASONS, FindingState
 from tests.support.cloudformation.assembly import get_verdicts, write_assembly
 from tests.support.handlers.scanner import ScannerHarness
@@ -58,6 +59,20 @@ def test_verdict_follows_the_new_properties(
 ) -> None:
     record(queue)
     assert predict(tmp_path, build_template(queue, **properties)) == verdict
+
+
+def test_adoption_that_only_cdkd_deploys_as_a_replacement_fails(
+    queue: ShopStack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    row = {"resourceType": "AWS::AppSync::GraphQLApi", "physicalId": "api"}
+    queue.rows = {"Api": row | {"properties": {"Visibility": "GLOBAL"}}}
+    queue.write_state()
+    live = LiveResource({"Visibility": "PRIVATE"})
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.run_read", lambda _: live)
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.find_parent_type", lambda _: None)
+    write_assembly(tmp_path, {"Shop": build_template(queue, "Api", Visibility="PRIVATE")})
+    result = run("predeploy", str(tmp_path), "Shop", "--json", "--fail-on", "critical")
+    assert (result.status, get_verdicts(result)) == (1, {"Api:Visibility": "replacesResource"})
 
 
 def test_cdkd_ignores_stack_tags_and_metadata_and_records_the_deletion_policy(

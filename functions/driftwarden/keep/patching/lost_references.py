@@ -35,10 +35,15 @@ def check_keeps_references(template: Template, old: Any, new: Any) -> None:
         raise Refusal(
             f"A hard-coded value would replace {before[lost]}, in every stack that is deployed from this file"
         )
-    raise Refusal(
+    raise build_reference_refusal(lost, _find_resource_to_edit(template, lost))
+
+
+def build_reference_refusal(lost: str, to_edit: str) -> Refusal:
+    """Return the refusal of a literal in place of a reference. `lost` is the referenced logical id."""
+    return Refusal(
         f"A hard-coded value would replace the reference to {lost}, so later changes of {lost} would have "
         "no effect here",
-        f"Make the change in {_find_resource_to_edit(template, lost)} instead, and deploy that",
+        f"Make the change in {to_edit} instead, and deploy that",
     )
 
 

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from driftwarden.compare.declared.lossy_text import restore_text
 from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.property_paths import iter_leaves
 from driftwarden.core.unknown_values import UNKNOWN_PREFIX
 from driftwarden.keep.template.next_values import NEW_VALUE
 from driftwarden.secrets.text.references import MASK
@@ -74,6 +75,12 @@ class DeclarationComparer:
         if self.compares_text and all(isinstance(value, str | int | float) for value in (old, new)):
             return to_text(old) == to_text(new)
         return old == new or all(value is None or value is ABSENT for value in (old, new))
+
+
+def list_changed_leaves(old: Any, new: Any) -> list[PropertyPath]:
+    """Return the paths, with list indexes, of the innermost values that differ or that one side lacks."""
+    on_one_side = set(iter_leaves(old)) ^ set(iter_leaves(new))
+    return sorted({path for path, _ in on_one_side}, key=str)
 
 
 def _is_masked_or_unknown(value: Any) -> bool:

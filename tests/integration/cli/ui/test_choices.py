@@ -9,6 +9,7 @@ from unittest.mock import ANY
 
 import pytest
 
+from driftwarden.core.model import LiveResource
 from tests.support import clock
 from tests.support.gate.cloud import find_command
 from tests.support.memory.memory_aws import CALLER, MANAGED
@@ -300,3 +301,21 @@ def test_masked_value_has_a_warning_of_its_own_and_no_keep(shop: MemoryDeploymen
     page = Browser().open_edit(shop.drift(KmsMasterKeyId="postgres://app:Xk29vLq8Zp4w@db/shop"))
     assert "The live value is masked" in read_choice(page, "Revert")
     assert "driftwarden keep" not in page.text
+
+
+@pytest.mark.parametrize(
+    ("edit", "choice", "warning"),
+    [
+        ({"Engine": "mysql"}, "Keep", "can replace the resource"),
+        ({"DBSubnetGroupName": "private"}, "Revert", "would replace the resource"),
+    ],
+)
+def test_value_that_can_replace_the_resource_has_a_warning(
+    empty: MemoryDeployment, monkeypatch: pytest.MonkeyPatch, edit: Any, choice: str, warning: str
+) -> None:
+    declared = {"Engine": "postgres", "DBSubnetGroupName": "public"}
+    empty.watch(Db=("AWS::RDS::DBInstance", "db", declared))
+    monkeypatch.setattr("driftwarden.scan.resource.scanner.run_read", lambda _: LiveResource(declared | edit))
+    page = Browser().open_edit(empty.scan()[-1]["findings"][0]["id"])
+    assert warning in read_choice(page, choice)
+    assert ("driftwarden keep" in page.text) == (choice == "Keep")

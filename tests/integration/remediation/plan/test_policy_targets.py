@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules
+from driftwarden.core.stacks import SourceKind
 from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.eligibility import KeepCandidate, check_candidate
 from driftwarden.scan.settings import ScanSettings
@@ -163,4 +164,4 @@ class TestSharedPolicy:
             is_named=True,
         )
         with pytest.raises(Refusal, match="other targets"):
-            check_candidate(candidate)
+            check_candidate(candidate, SourceKind.CDKD)

@@ -50,8 +50,8 @@ class PredeployOptions(ScannerDataOptions, FormatOptions):
     },
     exit_statuses={
         0: "No edit is at risk.",
-        1: "The stack update may overwrite an edit, or may fail because of an edit.",
-        2: "The effect of the stack update is unknown, or an error occurred.",
+        1: "An edit may be lost or fail the update, or keeping it replaces a resource.",
+        2: "The effect is unknown, a resource may be replaced, or an error occurred.",
     },
 )
 @click.argument("arguments", nargs=-1, required=True, metavar="TEMPLATE|FOLDER [STACK]...")

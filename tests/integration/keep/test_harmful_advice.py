@@ -1,0 +1,221 @@
+"""No output advises a template change that does harm, such as replacing a database with an empty database."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import boto3
+import pytest
+
+from driftwarden.core.model import LiveResource
+from tests.support.cli.runner import CliResult
+from tests.support.cloudformation.account import Account
+
+SECRET = "maple9Lantern4quay"
+DB = {"Engine": "postgres", "DBInstanceClass": "db.t4g.small", "DBSubnetGroupName": "public"}
+ZONED_DB = DB | {"AvailabilityZone": "us-east-1a"}
+HOST = {"ImageId": "ami-1", "InstanceType": "t3.small"}
+GROUP = {"GroupDescription": "web", "VpcId": "vpc-1"}
+SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
+TABLE = {
+    "BillingMode": "PAY_PER_REQUEST",
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+}
+INDEX = {"IndexName": "all", "KeySchema": TABLE["KeySchema"], "Projection": {"ProjectionType": "ALL"}}
+THROUGHPUT = {"ReadCapacityUnits": 7, "WriteCapacityUnits": 3}
+TASK = "arn:aws:ecs:us-east-1:123456789012:task-definition/shop:"
+
+
+class App:
+    """A CDK app's stack, in which someone has edited the resource `It`."""
+
+    def __init__(self, account: Account) -> None:
+        self.account = account
+        self.live: dict[str, Any] = {}
+
+    def deploy(self, kind: str, declared: Any, edit: Any, **others: tuple[str, str, Any]) -> None:
+        self.stack = self.account.cfn.deploy("Shop", {"It": (f"AWS::{kind}", "it", declared), **others})
+        self.stack.template["Resources"]["It"]["Metadata"] = {"aws:cdk:path": "Shop/It"}
+        self.live = {name: row[2] for name, row in others.items()} | {"It": declared | edit}
+
+    def change(self, properties: Any, **added: Any) -> Any:
+        template = json.loads(json.dumps(self.stack.template))
+        template["Resources"]["It"]["Properties"] |= properties
+        template["Resources"] |= added
+        return template
+
+    def predeploy(self, template: Any, *options: str, replacement: str = "") -> CliResult:
+        if replacement:
+            self.stack.add_change_set("next", template, {"It": replacement})
+            return self.account.run("predeploy", "Shop", "--change-set", "next", *options)
+        Path("new.json").write_text(json.dumps(template))
+        return self.account.run("predeploy", "new.json", "Shop", *options)
+
+    def list_advice(self) -> list[str]:
+        """Return the output of `keep`, and that of `predeploy` for a template that only adds a tag."""
+        tagged = self.change({"Tags": [{"Key": "team", "Value": "shop"}]})
+        return [" ".join(result.out.split()) for result in (self.keep(), self.predeploy(tagged))]
+
+    def keep(self, *options: str) -> CliResult:
+        return self.account.run("keep", "Shop", *options)
+
+
+@pytest.fixture
+def app(account: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> App:
+    app = App(account)
+    scanner = "driftwarden.scan.resource.scanner"
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(f"{scanner}.run_read", lambda read: LiveResource(app.live[read.record.logical_id]))
+    monkeypatch.setattr(f"{scanner}.find_parent_type", lambda _: None)
+    return app
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "replacement", "status", "verdict"),
+    [
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "", 1, "replacesResource"),
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "Conditional", 1, "replacesResource"),
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "False", 0, "adopted"),
+        ("RDS::DBInstance", ZONED_DB, {"AvailabilityZone": "us-east-1b"}, "", 2, "mayReplaceResource"),
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "Conditional", 2, "mayReplaceResource"),
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "True", 1, "replacesResource"),
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "False", 0, "adopted"),
+        ("RDS::DBInstance", DB, {"DBInstanceClass": "db.t4g.large"}, "Conditional", 0, "adopted"),
+        ("RDS::DBInstance", DB, {"DBInstanceClass": "db.t4g.large"}, "True", 1, "replacesResource"),
+        ("RDS::DBInstance", DB | {"MultiAZ": False}, {"MultiAZ": True}, "", 0, "adopted"),
+        ("EC2::Instance", HOST, {"InstanceType": "t3.large"}, "Conditional", 0, "adopted"),
+        ("EC2::Instance", HOST, {"InstanceType": "t3.large"}, "True", 1, "replacesResource"),
+    ],
+)
+def test_adoption_that_replaces_the_resource_fails_at_any_threshold(
+    app: App, *, kind: str, declared: Any, edit: Any, replacement: str, status: int, verdict: str
+) -> None:
+    app.deploy(kind, declared, edit)
+    result = app.predeploy(app.change(edit), "--json", "--fail-on", "critical", replacement=replacement)
+    (finding,) = json.loads(result.out)["stacks"][0]["findings"]
+    assert (result.status, finding["verdict"]) == (status, verdict)
+
+
+def test_replacement_is_the_headline_and_has_no_value_to_paste(app: App) -> None:
+    app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"})
+    out = " ".join(app.predeploy(app.change({"DBSubnetGroupName": "private"})).out.split())
+    assert "to keep: do not deploy this template. To keep the edit, retain the resource" in out
+    assert out.endswith("Keeping an edit replaces its resource (replaces the resource: 1)")
+
+
+def test_reference_to_a_new_subnet_group_replaces_the_database_too(app: App) -> None:
+    app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"})
+    template = app.change({"DBSubnetGroupName": {"Ref": "New"}}, New={"Type": "AWS::RDS::DBSubnetGroup"})
+    result = app.predeploy(template, "--fail-on", "critical")
+    assert (result.status, "REPLACES THE RESOURCE: It:DBSubnetGroupName" in result.out) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "warning"),
+    [
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "would replace the resource"),
+        ("EC2::SecurityGroup", GROUP, {"SecurityGroupEgress": [SSH]}, "removes its default elements"),
+        ("Logs::LogGroup", {"RetentionInDays": 14}, {"RetentionInDays": 15}, "violates `enum`"),
+    ],
+)
+def test_unsafe_value_is_not_advised(app: App, kind: str, declared: Any, edit: Any, warning: str) -> None:
+    app.deploy(kind, declared, edit)
+    for advice in app.list_advice():
+        assert warning in advice
+        assert not any(phrase in advice for phrase in (" to: ", "declare this element"))
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "warning"),
+    [
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "It:Engine: Changing this property in the template can"),
+        ("DynamoDB::Table", TABLE, {"GlobalSecondaryIndexes": [INDEX]}, "can fail, because the index exists"),
+        (
+            "DynamoDB::Table",
+            TABLE,
+            {"BillingMode": "PROVISIONED", "ProvisionedThroughput": THROUGHPUT},
+            f"Together with It:BillingMode, set ProvisionedThroughput to {json.dumps(THROUGHPUT)}.",
+        ),
+    ],
+)
+def test_advice_has_the_warnings_of_a_patch(
+    app: App, kind: str, declared: Any, edit: Any, warning: str
+) -> None:
+    app.deploy(kind, declared, edit)
+    assert [warning in advice for advice in app.list_advice()] == [True, True]
+    assert app.keep().status == 0
+
+
+def test_literal_is_not_advised_in_place_of_a_reference(app: App) -> None:
+    task = ("AWS::ECS::TaskDefinition", f"{TASK}6", {"Family": "shop"})
+    app.deploy("ECS::Service", {"TaskDefinition": {"Ref": "Task"}}, {"TaskDefinition": f"{TASK}7"}, Task=task)
+    for advice in app.list_advice():
+        assert "A hard-coded value would replace the reference to Task" in advice
+        assert "set TaskDefinition" not in advice
+
+
+def test_literal_is_not_advised_in_place_of_a_dynamic_reference(app: App) -> None:
+    boto3.client("ssm").put_parameter(Name="delay", Value="5", Type="String")
+    app.deploy("SQS::Queue", {"DelaySeconds": "{{resolve:ssm:delay}}"}, {"DelaySeconds": 9})
+    app.stack.rows["It"]["LastUpdatedTimestamp"] = datetime.now(UTC) + timedelta(minutes=5)
+    for advice in app.list_advice():
+        assert "set DelaySeconds" not in advice
+        assert "dynamic reference" in advice
+
+
+def test_value_that_may_depend_on_a_refused_value_is_refused(app: App) -> None:
+    app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private", "DBInstanceClass": "db.t4g.large"})
+    assert "may depend on DBSubnetGroupName, which is not kept" in app.list_advice()[0]
+
+
+def test_variable_that_may_be_a_credential_is_not_advised(app: App) -> None:
+    declared = {"Environment": {"Variables": {"A": "x"}}}
+    app.deploy("Lambda::Function", declared, {"Environment": {"Variables": {"A": "x", "B": SECRET}}})
+    result = app.keep()
+    assert (result.status, SECRET in result.out + result.err) == (2, False)
+
+
+def test_secret_in_another_edit_stays_out_of_the_warnings(app: App) -> None:
+    variables = {"Environment": {"Variables": {"DB_PASSWORD": SECRET}}}
+    app.deploy("Lambda::Function", {"Timeout": 3}, {"Timeout": 9, **variables})
+    assert SECRET not in " ".join(app.list_advice())
+
+
+def test_critical_edit_gets_a_search_for_its_author_instead_of_a_value(app: App) -> None:
+    app.deploy("EC2::SecurityGroup", GROUP, {"SecurityGroupIngress": [SSH]})
+    result = app.predeploy(app.change({"Tags": [{"Key": "team", "Value": "shop"}]}), "--json")
+    (finding,) = json.loads(result.out)["stacks"][0]["findings"]
+    text, command, _ = finding["keep"].pop("advice").split("`")
+    assert finding["keep"] == {}
+    assert (
+        text == "this edit is critical (admin port open to the internet). First find out who made it, with "
+    )
+    assert "0.0.0.0/0" in app.account.run(*shlex.split(command)[1:]).out
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "warning"),
+    [
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "would replace the resource"),
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "can replace the resource"),
+        ("EC2::SecurityGroup", GROUP, {"SecurityGroupEgress": [SSH]}, "removes its default elements"),
+    ],
+)
+def test_explain_warns_instead_of_advising_a_template_change(
+    app: App, kind: str, declared: Any, edit: Any, warning: str
+) -> None:
+    app.deploy(kind, declared, edit)
+    out = " ".join(app.account.run("explain", "Shop", "It").out.split())
+    assert (warning in out, "update the template" in out) == (True, False)
+
+
+def test_values_that_are_valid_only_together_are_advised_together(app: App) -> None:
+    app.deploy("CloudWatch::Alarm", {"Statistic": "Sum"}, {})
+    app.live["It"] = {"ExtendedStatistic": "p99"}
+    result = app.keep()
+    assert (result.status, "remove Statistic" in result.out, '"p99"' in result.out) == (0, True, True)
