@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from driftwarden.core.model import PropertyPath, ResourceState
+from driftwarden.core.public_ids import is_public_id
 from driftwarden.keep.template.sam_transform import SAM_TRANSFORM, expand_sam
 from driftwarden.keep.template.traces import trace_expression
 from driftwarden.keep.text.refusal import Refusal
@@ -65,6 +66,8 @@ class TemplateDraft:
     def resolve(self, deployed: ResourceState) -> ResourceState:
         """Return a deployed resource as this draft declares it. Raises Refusal if it does not."""
         declaration = self.template.resources.get(deployed.logical_id, {})
+        if not declaration and is_public_id(deployed.logical_id, deployed.resource_type):
+            raise Refusal("The subscription's logical id contains its URL", "Edit the file manually")
         condition = declaration.get("Condition")
         is_created = not isinstance(condition, str) or self.evaluator.conditions.evaluate(condition)
         if declaration.get("Type") != deployed.resource_type or not is_created:
