@@ -24,3 +24,12 @@ def test_alert_warns_of_a_replacement(
     assert database.scan(declared | edit)
     email = " ".join(database.email.split())
     assert (warning in email, "update the template" in email) == (True, False)
+
+
+def test_containment_that_a_deploy_would_replace_gets_both_warnings(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = SingleResource(monkeypatch, "AWS::RDS::DBCluster", {"PubliclyAccessible": True})
+    assert cluster.scan({"PubliclyAccessible": True}) == []
+    assert cluster.scan({"PubliclyAccessible": False})
+    email = " ".join(cluster.email.split())
+    assert "check with your team before you undo it. Changing this property in the template would" in email
+    assert "restore it manually" not in email
