@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -13,7 +14,9 @@ import pytest
 
 from driftwarden.core.model import LiveResource
 from tests.support.cli.runner import CliResult
-from tests.support.cloudformation.account import Account
+from tests.support.cloudformation.account import Account, run_scanner
+
+__all__ = ["run_scanner"]
 
 SECRET = "maple9Lantern4quay"
 DB = {"Engine": "postgres", "DBInstanceClass": "db.t4g.small", "DBSubnetGroupName": "public"}
@@ -28,6 +31,7 @@ TABLE = {
 }
 INDEX = {"IndexName": "all", "KeySchema": TABLE["KeySchema"], "Projection": {"ProjectionType": "ALL"}}
 THROUGHPUT = {"ReadCapacityUnits": 7, "WriteCapacityUnits": 3}
+ENCRYPTION = {"EncryptionConfig": [{"Provider": {"KeyArn": "key"}, "Resources": ["secrets"]}]}
 TASK = "arn:aws:ecs:us-east-1:123456789012:task-definition/shop:"
 
 
@@ -219,3 +223,16 @@ def test_values_that_are_valid_only_together_are_advised_together(app: App) -> N
     app.live["It"] = {"ExtendedStatistic": "p99"}
     result = app.keep()
     assert (result.status, "remove Statistic" in result.out, '"p99"' in result.out) == (0, True, True)
+
+
+@pytest.mark.parametrize("before", [{}, {"EncryptionConfig": []}])
+@pytest.mark.parametrize(("replacement", "status"), [("", 1), ("True", 1), ("False", 0)])
+def test_adoption_of_an_added_create_only_value_fails_at_any_threshold(
+    app: App, run_scanner: Callable[[], Any], before: Any, replacement: str, status: int
+) -> None:
+    app.deploy("EKS::Cluster", {"Name": "it"}, before)
+    run_scanner()
+    app.live["It"] |= ENCRYPTION
+    result = app.predeploy(app.change(ENCRYPTION), "--json", "--fail-on", "critical", replacement=replacement)
+    (finding,) = json.loads(result.out)["stacks"][0]["findings"]
+    assert (result.status, finding["verdict"]) == (status, "replacesResource" if status else "adopted")
