@@ -108,7 +108,7 @@ def test_adoption_that_replaces_the_resource_fails_at_any_threshold(
 def test_replacement_is_the_headline_and_has_no_value_to_paste(app: App) -> None:
     app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"})
     out = " ".join(app.predeploy(app.change({"DBSubnetGroupName": "private"})).out.split())
-    assert "to keep: do not deploy this template. To keep the edit, retain the resource" in out
+    assert "to keep: do not deploy this template yet. To keep the edit, retain the resource" in out
     assert out.endswith("Keeping an edit replaces its resource (replaces the resource: 1)")
 
 
@@ -236,3 +236,19 @@ def test_adoption_of_an_added_create_only_value_fails_at_any_threshold(
     result = app.predeploy(app.change(ENCRYPTION), "--json", "--fail-on", "critical", replacement=replacement)
     (finding,) = json.loads(result.out)["stacks"][0]["findings"]
     assert (result.status, finding["verdict"]) == (status, "replacesResource" if status else "adopted")
+
+
+def test_template_that_may_replace_the_resource_gets_no_value_to_paste(app: App) -> None:
+    app.deploy("RDS::DBInstance", DB, {"Engine": "mysql"})
+    result = app.predeploy(app.change({"Engine": "mysql"}), "--json")
+    (finding,) = json.loads(result.out)["stacks"][0]["findings"]
+    assert finding["keep"].pop("advice").startswith("do not deploy this template yet. Unless the property's")
+    assert finding["keep"] == {}
+
+
+def test_critical_edit_that_replaces_the_resource_gets_a_search_for_its_author(app: App) -> None:
+    app.deploy("RDS::DBCluster", {"PubliclyAccessible": False}, {"PubliclyAccessible": True})
+    result = app.predeploy(app.change({"PubliclyAccessible": True}), "--json")
+    (finding,) = json.loads(result.out)["stacks"][0]["findings"]
+    assert (result.status, finding["verdict"]) == (1, "replacesResource")
+    assert "First find out who made it" in finding["keep"]["advice"]
