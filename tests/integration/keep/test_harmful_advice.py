@@ -14,6 +14,7 @@ import pytest
 
 from driftwarden.core.model import LiveResource
 from tests.support.cli.runner import CliResult
+from tests.support.cli.terminal import invoke_on_terminal
 from tests.support.cloudformation.account import Account, run_scanner
 
 __all__ = ["run_scanner"]
@@ -252,3 +253,20 @@ def test_critical_edit_that_replaces_the_resource_gets_a_search_for_its_author(a
     (finding,) = json.loads(result.out)["stacks"][0]["findings"]
     assert (result.status, finding["verdict"]) == (1, "replacesResource")
     assert "First find out who made it" in finding["keep"]["advice"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "warning", "can_keep"),
+    [
+        ("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"}, "would replace the resource", False),
+        ("RDS::DBInstance", DB, {"Engine": "mysql"}, "can replace the resource", True),
+        ("EC2::VPC", {"InstanceTenancy": "default"}, {"InstanceTenancy": "dedicated"}, "can replace", True),
+        ("EC2::SecurityGroup", GROUP, {"SecurityGroupEgress": [SSH]}, "removes its default elements", True),
+    ],
+)
+def test_interactive_mode_warns_once_before_it_asks(
+    app: App, *, kind: str, declared: Any, edit: Any, warning: str, can_keep: bool
+) -> None:
+    app.deploy(kind, declared, edit)
+    out = " ".join(invoke_on_terminal(["drift", "Shop", "--interactive"], ["q"]).out.split())
+    assert (out.partition("[q]uit")[0].count(warning), "[k]eep" in out) == (1, can_keep)
