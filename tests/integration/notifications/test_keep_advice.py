@@ -33,3 +33,16 @@ def test_containment_that_a_deploy_would_replace_gets_both_warnings(monkeypatch:
     email = " ".join(cluster.email.split())
     assert "check with your team before you undo it. Changing this property in the template would" in email
     assert "restore it manually" not in email
+
+
+@pytest.mark.parametrize("is_first", [True, False])
+def test_alert_warns_of_an_added_outbound_rule_but_not_of_a_removed_rule(
+    monkeypatch: pytest.MonkeyPatch, *, is_first: bool
+) -> None:
+    rule = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432, "CidrIp": "10.1.0.0/16"}
+    one = {"SecurityGroupEgress": [rule]}
+    declared = {} if is_first else {"SecurityGroupEgress": [rule, rule | {"CidrIp": "10.2.0.0/16"}]}
+    group = SingleResource(monkeypatch, "AWS::EC2::SecurityGroup", declared)
+    assert group.scan(declared) == []
+    assert group.scan(one)
+    assert ("removes its default elements" in " ".join(group.email.split())) == is_first
