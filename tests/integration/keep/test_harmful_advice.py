@@ -270,3 +270,9 @@ def test_interactive_mode_warns_once_before_it_asks(
     app.deploy(kind, declared, edit)
     out = " ".join(invoke_on_terminal(["drift", "Shop", "--interactive"], ["q"]).out.split())
     assert (out.partition("[q]uit")[0].count(warning), "[k]eep" in out) == (1, can_keep)
+
+
+def test_check_of_a_change_set_does_not_say_that_it_found_no_stack(app: App) -> None:
+    app.deploy("SQS::Queue", {"DelaySeconds": 1}, {"DelaySeconds": 9})
+    result = app.predeploy(app.change({"DelaySeconds": 9}), replacement="False")
+    assert (result.status, "0 stacks" in result.output) == (0, False)

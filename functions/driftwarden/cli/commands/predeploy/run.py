@@ -89,7 +89,8 @@ def _select_source(session: CommandSession, local: Sequence[NewStack], region: s
     for name in dict.fromkeys(new.name for new in local):
         with suppress(StateNotFound):
             refs += search.select([name], nested=False)
-    search.coverage.print_summary(refs)
+    if local:  # A change set names its own stack.
+        search.coverage.print_summary(refs)
     return search.open_session(search.coverage.require_one_source(refs, "predeploy"))
 
 
