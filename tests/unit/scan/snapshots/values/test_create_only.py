@@ -60,3 +60,14 @@ def test_value_is_no_edit_if_another_declared_resource_sets_it(
     if is_declared:
         resource.siblings = [make_record(other_kind, reference, logical_id="Other", physical_id="world")]
     assert resource.scan({"Tags": []} | appeared) == ([] if is_declared else list(appeared))
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_role_that_ecs_sets_for_a_deployed_load_balancer_is_not_reported(source: str) -> None:
+    declared: dict[str, Any] = {"Cluster": "shop"}
+    service = WatchedResource(source, make_record("ECS::Service", declared), declared)
+    assert service.scan() == []
+    balanced = declared | {"LoadBalancers": [{"TargetGroupArn": "group", "ContainerPort": 80}]}
+    role = "arn:aws:iam::111122223333:role/aws-service-role/ecs.amazonaws.com/AWSServiceRoleForECS"
+    service.deploy(balanced, balanced | {"Role": role})
+    assert service.scan() == []
