@@ -71,3 +71,24 @@ def test_role_that_ecs_sets_for_a_deployed_load_balancer_is_not_reported(source:
     role = "arn:aws:iam::111122223333:role/aws-service-role/ecs.amazonaws.com/AWSServiceRoleForECS"
     service.deploy(balanced, balanced | {"Role": role})
     assert service.scan() == []
+
+
+@pytest.mark.parametrize(("scaled", "expected"), [("7", []), ("6", ["ProvisionedConcurrencyConfig"])])
+def test_concurrency_that_auto_scaling_gives_a_version_is_not_reported(
+    scaled: str, expected: list[str]
+) -> None:
+    declared: dict[str, Any] = {"FunctionName": "api"}
+    arn = "arn:aws:lambda:us-east-1:111122223333:function:api:7"
+    version = WatchedResource(
+        "cloudformation", make_record("Lambda::Version", declared, physical_id=arn), declared
+    )
+    target = {
+        "ResourceId": f"function:api:{scaled}",
+        "ScalableDimension": "lambda:function:ProvisionedConcurrency",
+        "MinCapacity": 0,
+        "MaxCapacity": 5,
+    }
+    version.siblings = [make_record("ApplicationAutoScaling::ScalableTarget", target, logical_id="Target")]
+    assert version.scan() == []
+    concurrency = {"ProvisionedConcurrencyConfig": {"ProvisionedConcurrentExecutions": 2}}
+    assert version.scan(declared | concurrency) == expected
