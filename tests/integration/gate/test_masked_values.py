@@ -95,6 +95,7 @@ def test_stored_data_does_not_depend_on_the_secret_alone(edited: GateHarness) ->
     [
         {"resources": []},
         {"note": "only a tag changes"},
+        {"caution": "only a tag changes"},
         {"decisions": {"reject": {"decision": "approve"}}},
         {"maskedValues": {"key": "only a tag changes"}},
     ],
