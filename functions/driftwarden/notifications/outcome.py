@@ -7,22 +7,17 @@ the redacted error, so the caller can fail its invocation afterwards.
 
 from __future__ import annotations
 
-import logging
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
-from driftwarden.core.errors import DriftwardenError, NoSubscriber, summarize_error
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident
 from driftwarden.findings.storage.store import StoredFacts
 from driftwarden.notifications.causes import Update
 from driftwarden.notifications.grouping import Message
-from driftwarden.secrets.by_value.redact import Redactor
 
 F = TypeVar("F", bound=Facts)
-
-log = logging.getLogger(__name__)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -50,36 +45,3 @@ class DeliveryOutcome(Generic[F]):
     errors: list[str] = field(default_factory=list)
     unreported_errors: list[str] = field(default_factory=list)
     lacks_subscriber: bool = False
-
-
-@dataclass
-class ErrorLog:
-    """Logs the errors of sending and recording alerts, and collects them, redacted, for `DeliveryOutcome`."""
-
-    redactor: Redactor
-    errors: list[str] = field(default_factory=list)
-    unreported_errors: list[str] = field(default_factory=list)
-    lacks_subscriber: bool = False
-
-    def add_publish_error(self, error: Exception) -> None:
-        """Log a failure to publish or queue. A missing subscriber sets `lacks_subscriber`.
-
-        Any other failure is added to `unreported_errors`.
-        """
-        if isinstance(error, NoSubscriber):
-            self.add(error)
-            self.lacks_subscriber = True
-        else:
-            self.add_unreported(error)
-
-    def add_unreported(self, error: Exception) -> None:
-        """Log an error, and add it to `unreported_errors` because no alert or alarm will report it."""
-        text = self.add(error)
-        self.unreported_errors.append(text)
-
-    def add(self, error: Exception) -> str:
-        """Log an error, and return its redacted message."""
-        text = self.redactor.sanitize_text(summarize_error(error))
-        self.errors.append(text)
-        log.error("%s", text, exc_info=not isinstance(error, DriftwardenError))
-        return text

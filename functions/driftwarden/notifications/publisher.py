@@ -18,9 +18,9 @@ from driftwarden.findings.model.facts import Facts
 from driftwarden.findings.model.sent import Incident, IncidentMember
 from driftwarden.notifications.causes import Route
 from driftwarden.notifications.context import SenderContext
+from driftwarden.notifications.error_log import ErrorLog
 from driftwarden.notifications.grouping import Message
 from driftwarden.notifications.incidents import build_incident
-from driftwarden.notifications.outcome import ErrorLog
 from driftwarden.notifications.recording import record_cleared_members
 
 

@@ -194,7 +194,7 @@ def test_scan_that_is_killed_after_saving_leaves_the_alert_to_the_next(shop: Wat
 
     delete_snapshots(shop)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("scan_stack.run.record_storage_errors", kill)
+        patch.setattr("scan_stack.run.record_storage_results", kill)
         with pytest.raises(SystemExit):
             shop.scan()
     assert shop.get_key(SNAPSHOT) in shop.objects
