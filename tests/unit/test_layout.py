@@ -47,9 +47,9 @@ def test_folders_are_named_after_packages(level: str) -> None:
 
 def test_architecture_page_lists_each_package() -> None:
     page = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
-    table = page.partition("| Layer |")[2].partition("\n\n")[0]
+    section = page.partition("\n## Packages\n")[2].partition("\n## ")[0]
     packages = {path.parent.name for path in ROOT.glob("functions/driftwarden/*/__init__.py")}
-    assert set(re.findall(r"\| `(\w+)` \|", table)) == packages
+    assert set(re.findall(r"\| `(\w+)` \|", section)) == packages
 
 
 def test_architecture_page_shows_the_layers_of_the_import_contract() -> None:
@@ -60,8 +60,8 @@ def test_architecture_page_shows_the_layers_of_the_import_contract() -> None:
     expected = {name: str(number) for number, names in enumerate(layers, 1) for name in names}
 
     page = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
-    table = page.partition("| Layer |")[2].partition("\n\n")[0]
-    assert {name: number for number, name in re.findall(r"\| (\d+) \| `(\w+)` \|", table)} == expected
+    section = page.partition("\n## Packages\n")[2].partition("\n## ")[0]
+    assert {name: number for number, name in re.findall(r"\| (\d+) \| `(\w+)` \|", section)} == expected
 
 
 def test_mutation_tests_exist() -> None:
