@@ -33,3 +33,9 @@ def parse_role(text: str) -> str:
 def shorten_role(role: str, account: str) -> str:
     """Return a result of `parse_role` as it is written for a stack of `account`."""
     return role.removeprefix(f"{account}/")
+
+
+def build_role_key(role: str, account: str) -> str:
+    """Return the `Writer.key` of an automated role, given its name as written for a stack of `account`."""
+    own_account, _, name = role.rpartition("/")
+    return f"{own_account or account}:role/{name}"

@@ -17,7 +17,7 @@ from driftwarden.aws.console import build_console_url
 from driftwarden.cloudtrail.attribution.operations import get_field, is_invoked_by
 from driftwarden.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
 from driftwarden.core.property_paths import get_value
-from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, parse_role, shorten_role
+from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, build_role_key, parse_role, shorten_role
 from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL, Writer
 
 _USER_AGENT_TOOLS: Final = (
@@ -226,7 +226,7 @@ def _identify_caller(trail_record: Mapping[str, Any]) -> str:
         return service
     account = _get_account(identity)
     if role := _get_role_name(identity):
-        key = f"{account}:role/{role}"
+        key = build_role_key(role, account)
         if _is_person(trail_record):
             key += "/" + get_field(identity, "arn").rpartition("/")[2]
         return key
