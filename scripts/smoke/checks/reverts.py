@@ -71,12 +71,13 @@ class Gate:
 
     def approve(self, plan_id: str) -> None:
         """Approve a plan, whose run needs a moment until it waits for that. Raises CheckFailed."""
+
+        def send() -> dict[str, Any]:
+            number = self._approver.get_plan_status(plan_id).number or None
+            return self._approver.decide(plan_id, "approve", reason="smoke test", number=number)
+
         try:
-            retry(
-                lambda: self._approver.decide(plan_id, "approve", reason="smoke test"),
-                GateError,
-                _RETRY_SECONDS,
-            )
+            retry(send, GateError, _RETRY_SECONDS)
         except GateError as error:
             raise CheckFailed(f"The approval was refused: {error}") from error
 

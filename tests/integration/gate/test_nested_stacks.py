@@ -8,6 +8,7 @@ import re
 import pytest
 
 from driftwarden.core.errors import DriftwardenError, GateError
+from driftwarden.gate.messages.outcome_text import render_outcome_text
 from tests.support.gate.harness import GateHarness, get_id
 from tests.support.handlers.scanner import ACCOUNT
 
@@ -103,6 +104,25 @@ def test_outcome_of_the_parent_names_drifted_and_unreadable_nested_stacks(nested
     assert outcome["Subject"].endswith("reverted, 2 nested stacks not reverted")
     unreadable, drifted = json.loads(outcome["Message"])["nestedStacks"]
     assert (unreadable["stack"], nested.plan(**drifted)["resources"]) == ("Shop~Bad", 1)
+
+
+def test_outcome_of_a_finding_claims_nothing_about_nested_stacks(nested: GateHarness) -> None:
+    key = "cdkd/Shop/us-east-1/state.json"
+    parent = json.loads(nested.harness.s3.get_object(Bucket="state", Key=key)["Body"].read())
+    queue = {"physicalId": nested.queues["Returns"], "resourceType": "AWS::SQS::Queue"}
+    parent["resources"]["Returns"] = queue | {"properties": {"VisibilityTimeout": 30}}
+    nested.harness.s3.put_object(Bucket="state", Key=key, Body=json.dumps(parent))
+    nested.drift("Returns")
+    plan = nested.approved("Returns")
+    nested.execute(plan)
+
+    nested.calls.recorded.clear()
+    nested.verify(plan)
+    assert nested.queues["Orders"] not in {call.get("QueueUrl") for _, call in nested.calls.recorded}
+    assert nested.notify(plan)["ending"] == "reverted"
+    (outcome,) = nested.harness.alerts()
+    text = render_outcome_text(json.loads(outcome["Message"]))
+    assert "on the stack's own resources. Its nested stacks were not scanned." in text.splitlines()[0]
 
 
 def test_lost_state_of_a_nested_stack_makes_its_parent_incomplete(nested: GateHarness) -> None:

@@ -43,7 +43,7 @@ def test_decision_in_request_and_reminder(
     assert extract_commands(reminder) == extract_commands(request)
     decision = find_input(reminder, label)
     assert decision == find_input(request, label)
-    assert decision.keys() == {"planId", "decision", "decidedBy", "reason"}
+    assert decision.keys() == {"planId", "number", "decision", "decidedBy", "reason"}
     assert decision == plan["review"]["decisions"][label.lower()]
 
     if gate.decide(plan, **decision)["decision"] == "approve":
@@ -127,7 +127,7 @@ def test_wrong_input_of_decide_gets_a_working_example(
     with pytest.raises(UsageError, match="ends in -revert") as raised:
         gate.call(record_decision.handler, {"step": "decide", "execution": execution})
     (example,) = list_examples(raised.value, PLAN_ID=plan["planId"])
-    assert example.keys() == {"planId", "decision", "decidedBy", "reason"}
+    assert example.keys() == {"planId", "number", "decision", "decidedBy", "reason"}
     assert gate.decide(plan, **example)["decision"] == "approve"
 
 

@@ -124,6 +124,7 @@ def test_notification_has_decision_input_but_no_token(gate: GateHarness) -> None
     payload = json.loads(notification["Message"])
     assert payload["decide"]["approve"] == {
         "planId": plan["planId"][:12],
+        "number": 1,
         "decision": "approve",
         "decidedBy": "",
         "reason": "",

@@ -59,7 +59,8 @@ class GateDriver:
 
     def decide(self, run: PendingRun, decision: str, **overrides: Any) -> dict[str, Any]:
         """Start the `decide` state machine and return the finished execution."""
-        payload = {"planId": run.plan_id[:12], "decision": decision, "reason": "reviewed", **overrides}
+        payload = {"planId": run.plan_id[:12], "number": run.number, "decision": decision}
+        payload |= {"reason": "reviewed", **overrides}
         return self.wait_for_execution(self.start("DecideStateMachineArn", payload))
 
     def start(self, machine: str, payload: dict[str, Any], **overrides: Any) -> str:

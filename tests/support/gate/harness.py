@@ -218,6 +218,8 @@ class GateHarness:
     def open_next_run(self, plan: dict[str, Any], number: int) -> dict[str, Any]:
         """Open another run of the same plan."""
         next_run = {**plan, "number": number, "name": build_run_name(plan["stack"], plan["planId"], number)}
+        decisions = {name: item | {"number": number} for name, item in plan["review"]["decisions"].items()}
+        next_run["review"] = plan["review"] | {"decisions": decisions}
         execution = self.request({"stack": "Shop", "region": "us-east-1", "reason": "undo"})
         self._open(execution, next_run)
         return next_run
@@ -244,6 +246,7 @@ class GateHarness:
     ) -> Any:
         execution_input = {
             "planId": plan["planId"][:12],
+            "number": plan.get("number"),
             "decision": decision,
             "reason": "looked at it",
             **extra,

@@ -64,6 +64,7 @@ class TestApprovalNotification:
             json.dumps(
                 {
                     "planId": plan.plan_id[:12],
+                    "number": 1,
                     "decision": "approve",
                     "decidedBy": "",
                     "reason": "",
