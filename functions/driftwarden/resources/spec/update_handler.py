@@ -30,6 +30,7 @@ class UpdateHandler:
         service_properties: Properties that the handler cannot update. The type's own `writes` send them.
         service_id: Builds the id for those writes from the Cloud Control identifier.
         unlisted_actions: IAM actions that the handler needs, but that its schema omits.
+        may_reboot_for_tags: Whether even an update of only the tags can reboot the resource.
         evidence: Source of these facts.
     """
 
@@ -41,6 +42,7 @@ class UpdateHandler:
     service_properties: tuple[str, ...] = ()
     service_id: str = "{id}"
     unlisted_actions: tuple[str, ...] = ()
+    may_reboot_for_tags: bool = False
     evidence: str = ""
 
 

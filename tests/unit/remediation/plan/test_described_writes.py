@@ -12,15 +12,14 @@ from driftwarden.core.rules.ignore_rules import RuleUsage
 from driftwarden.core.selector import SELECT_ALL
 from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.remediation.model.plan import PlanScope
-from driftwarden.remediation.plan.planner import plan_resource, plan_stack
+from driftwarden.remediation.plan.planner import plan_stack
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.plan.step import ResolvedStep
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.remediation.text.plans import render_revert_plan
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
 from driftwarden.scan.stack import StackScanDetails
-from tests.support.reverts.offline import Case, plan_findings, scan, scan_case
-from tests.support.reverts.planning import expect_resolved
+from tests.support.reverts.offline import Case, plan_findings, plan_last_read, scan, scan_case
 from tests.support.scan.captures import ScannerMemory
 from tests.support.scanners import make_record
 from tests.support.tables import table
@@ -54,6 +53,24 @@ def is_left_out(details: StackScanDetails) -> bool:
         "two reasons": (
             ("RDS::DBCluster", "BackupRetentionPeriod", 0, 7),
             ["automated backups are disabled. Older automated backups are deleted"],
+        ),
+        "backups turned on": (
+            ("RDS::DBInstance", "BackupRetentionPeriod", 7, 0),
+            ["the database restarts to enable backups"],
+        ),
+        "backups turned off": (
+            ("RDS::DBInstance", "BackupRetentionPeriod", 0, 7),
+            ["automated backups are disabled. The database restarts, and its automated backups are deleted"],
+        ),
+        "backups kept longer": (("RDS::DBInstance", "BackupRetentionPeriod", 7, 1), []),
+        "health check added": (
+            ("AutoScaling::AutoScalingGroup", "HealthCheckType", "EBS,ELB", "EBS"),
+            ["the group terminates each instance that fails the restored health check"],
+        ),
+        "health check removed": (("AutoScaling::AutoScalingGroup", "HealthCheckType", "EBS", "EBS,ELB"), []),
+        "shorter grace period": (
+            ("AutoScaling::AutoScalingGroup", "HealthCheckGracePeriod", 60, 600),
+            ["the group terminates new instances that need longer to become healthy"],
         ),
         "default keeps more": (("SQS::Queue", "MessageRetentionPeriod", None, 60), []),
         "key removed": (
@@ -225,12 +242,7 @@ def build_distribution(domain: str, **settings: Any) -> Properties:
 
 def plan_last_scan(*reads: Properties, record: ResourceState | None = None) -> ResolvedStep:
     """Plan the revert of a distribution after a scanner has seen these live properties, in order."""
-    memory = ScannerMemory()
-    for live in reads:
-        details = scan(record or make_record(CDN, build_distribution("a.example")), live)
-        result = memory.compare(details.scanner, details.results[0])
-    result = StackEvaluator(details.scanner, (), SELECT_ALL, RuleUsage()).evaluate(result)
-    return expect_resolved(plan_resource(result, details.scanner, details.settings))
+    return plan_last_read(record or make_record(CDN, build_distribution("a.example")), *reads)
 
 
 def test_undeclared_field_of_a_reverted_element_gets_its_earlier_number() -> None:

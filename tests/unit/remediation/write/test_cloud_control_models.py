@@ -312,6 +312,25 @@ def test_dependent_field_is_left_out_and_not_set_to_its_default() -> None:
     assert patch.warnings == ()
 
 
+@pytest.mark.parametrize(
+    ("kind", "name", "action"),
+    [
+        ("AmazonMQ::Broker", "HostInstanceType", "mq:RebootBroker"),
+        ("AmazonMQ::Broker", "Tags", ""),
+        ("SageMaker::NotebookInstance", "InstanceType", "sagemaker:StopNotebookInstance"),
+        ("RDS::DBInstance", "Tags", "rds:RebootDBInstance"),
+        ("Redshift::ScheduledAction", "Schedule", ""),
+        ("CloudTrail::Trail", "S3KeyPrefix", ""),
+    ],
+)
+def test_handler_that_can_interrupt_its_resource_has_a_warning(kind: str, name: str, action: str) -> None:
+    live, reverted = ([{"Key": "a", "Value": value}] if name == "Tags" else value for value in "ba")
+    patch = make_patch(kind, {name: live}, {name: reverted}, {})
+    assert patch.operations
+    texts = [warning.text for warning in patch.warnings if "may interrupt" in warning.text]
+    assert [text.rpartition("can call ")[2] for text in texts] == action.split()
+
+
 def test_removed_tags_keep_those_of_aws() -> None:
     system, added = {"Key": "aws:cloudformation:stack-name", "Value": "a"}, {"Key": "team", "Value": "a"}
     model = build_model(
