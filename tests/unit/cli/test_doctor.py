@@ -139,6 +139,18 @@ def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
     assert f"Driftwarden in {REGION} has 1 listed stack." in out
 
 
+def test_scan_with_drift_and_an_unread_resource_is_not_called_complete(run: CliRunner) -> None:
+    deploy()
+    queue = {"resource_type": "AWS::SQS::Queue", "physical_id": "queue"}
+    store_scan(
+        make_resource(logical_id="Gone", outcome=Outcome.DELETED, **queue),
+        make_resource(logical_id="Unread", outcome=Outcome.NOT_COMPARED, reason="throttled", **queue),
+    )
+    out = run("doctor").out
+    assert f"WARN  {LAST_SCAN}: " in out
+    assert "Recent and complete" not in out
+
+
 def test_fails_for_a_disabled_digest(run: CliRunner) -> None:
     deploy()
     set_schedule("update_schedule", "DISABLED", "digest", DIGEST)

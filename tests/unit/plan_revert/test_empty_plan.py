@@ -39,7 +39,11 @@ SELECTION = Mock(paths=["Policy"], removals=False)
             "nothingToRevert",
             [],
         ),
-        "nested stack": ({"nested": ["A~Jobs"]}, "nothingRevertible", ["itself has no drift", "A~Jobs"]),
+        "nested stack": (
+            {"nested": ["A~Jobs"]},
+            "nothingRevertible",
+            ["nothing to revert in stack", "A~Jobs"],
+        ),
     },
 )
 def test_explanation(case: Any, outcome: str, words: list[str]) -> None:

@@ -22,7 +22,7 @@ def render_waiting_text(payload: dict[str, Any]) -> str:
             f"{payload['reason']}",
             "",
             "The revert resumes automatically if the stack's lock is released within an hour, and fails "
-            "otherwise. No action is needed.",
+            "otherwise.",
             f"  {payload['watch']}",
         )
     )

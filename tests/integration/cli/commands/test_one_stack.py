@@ -290,7 +290,7 @@ class TestScan:
 
 class TestFleetStack:
     def test_finding_waits_and_is_alerted_and_ends(self, shops: Shops) -> None:
-        assert "nothing to alert about" in explain("Shop1")
+        assert "no open or recent findings" in explain("Shop1")
         shops.edit("Shop1", VisibilityTimeout=5)
         invoke("scan", "Shop1")
         assert "will be sent by the next scan of fleet all at the latest." in explain("Shop1")
@@ -407,7 +407,7 @@ class TestListedStack:
         stack.deny_state()
         stack.scan()
         text = explain("Shop")
-        assert ("The last scan failed at " in text, "nothing to alert about" in text) == (True, False)
+        assert ("The last scan failed at " in text, "no open or recent findings" in text) == (True, False)
         assert "Last full scan" not in text
 
     def test_unreadable_history_is_an_error(self, stack: WatchedStack) -> None:

@@ -11,7 +11,7 @@ from driftwarden.aws.error_codes import ACCESS_DENIED_CODES
 from driftwarden.cli.commands.doctor.check import Check, build_failure
 from driftwarden.core.advice import format_stack_command
 from driftwarden.core.deployment_settings import advise_change
-from driftwarden.core.exit_codes import INCOMPLETE
+from driftwarden.core.exit_codes import INCOMPLETE, is_incomplete
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackId
@@ -123,7 +123,8 @@ def _check_last_scan(
         return Check("fail", name, f"The last scan was at {time}, more than two schedule intervals ago.", fix)
     summary = report.summary
     message = f"At {time}, {summary.checked} of {summary.resources} resources were fully checked."
-    if report.exit_status == INCOMPLETE:
+    # Drift takes precedence in the exit status, so that alone can hide a resource that was not read.
+    if report.exit_status == INCOMPLETE or any(map(is_incomplete, report.resources)):
         return Check("warn", name, message, f"Run `{command}` to see the reasons.")
     return None
 

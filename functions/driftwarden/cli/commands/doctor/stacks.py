@@ -44,7 +44,7 @@ def _check_cloudformation(clients: Clients, refs: set[StackRef], fix: str) -> It
         message = " ".join([f"These watched stacks were not found: {names}.", *source.warnings])
         yield Check("fail", "CloudFormation stacks", message, fix)
     else:
-        yield Check("ok", "CloudFormation stacks", "Each watched stack is deployed.")
+        yield Check("ok", "CloudFormation stacks", "Each listed stack of this account is deployed.")
 
 
 def _check_state_bucket(
@@ -62,7 +62,7 @@ def _check_state_bucket(
     if missing:
         yield Check("fail", "state bucket", f"s3://{bucket}/{prefix} has no state for {missing}.", fix)
     else:
-        yield Check("ok", "state bucket", f"s3://{bucket}/{prefix} has the state of each watched stack.")
+        yield Check("ok", "state bucket", f"s3://{bucket}/{prefix} has the state of each listed stack.")
 
 
 def check_unwatched(

@@ -114,7 +114,7 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
         "drift Shop --revert --remove-undeclared": "Revert a stack, and remove what was added to it",
     },
     exit_statuses={
-        0: "No drift. With --accept or --revert: success.",
+        0: "No drift was found. With --accept or --revert: success.",
         1: "Drift, or an error. With --accept or --revert: an error.",
         2: "Something could not be compared. With --revert: drift remains.",
     },

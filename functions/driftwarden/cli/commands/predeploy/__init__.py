@@ -49,7 +49,7 @@ class PredeployOptions(ScannerDataOptions, FormatOptions):
         "predeploy cdk.out 'Prod/*' --format markdown -o predeploy.md": "Write a comment for a pull request",
     },
     exit_statuses={
-        0: "No edit is at risk.",
+        0: "No edit was found to be at risk.",
         1: "An edit may be lost or fail the update, or keeping it replaces a resource.",
         2: "The effect is unknown, a resource may be replaced, or an error occurred.",
     },

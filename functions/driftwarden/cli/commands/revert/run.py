@@ -67,7 +67,7 @@ def _send_request(gate: _GateSession, options: RequestOptions, selection: dict[s
         lines.append(f"Stack {response['stack']} in {response['region']} of account {response['account']}")
     lines += response.get("skipped", ())
     if response["outcome"] == "nothingToRevert":
-        lines.append("Nothing to revert: AWS has the expected values.")
+        lines.append("A new scan found nothing to revert. It leaves out drift that is accepted or ignored.")
     elif response["outcome"] == "alreadyOpen":
         lines.append(f"The same plan is already awaiting approval: {plan_id}")
     else:

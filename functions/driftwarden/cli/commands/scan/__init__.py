@@ -35,7 +35,7 @@ class ScanOptions(DeploymentOptions):
         "scan Shop --account 444455556666": "Scan one stack of another account",
     },
     exit_statuses={
-        0: "No drift.",
+        0: "No drift was found.",
         1: "Drift was found, or an error occurred.",
         2: "Something could not be compared, or a scan was skipped.",
     },
