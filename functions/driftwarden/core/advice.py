@@ -73,7 +73,7 @@ SOURCE_ADVICE: Final = {
         "resource's aws:cdk:path), then `cdkd deploy {stack}`",
         account_commands=("drift", "accept", "ignore"),
         replace="change the property in the template and run `cdkd deploy --replace`, which may recreate the "
-        "resource without its data",
+        "resource without its data, so back the data up first",
         accept_prompt="Accept {values} of {stack}, without changing its state",
         accepted="{stack}: {values} accepted. cdkd's state was not changed, so `cdkd drift` does not know "
         "the accepted values",
@@ -84,7 +84,7 @@ SOURCE_ADVICE: Final = {
         omitted_value="undeclared value",
         account_commands=("drift",),
         replace="change the property in the template and deploy, which may recreate the resource without "
-        "its data",
+        "its data, so back the data up first",
         accept_prompt="Accept {values} of {stack}, without changing its template",
         accepted="{stack}: {values} accepted. CloudFormation does not know the accepted values and may "
         "overwrite them. To put them into the template, use `driftwarden keep`",

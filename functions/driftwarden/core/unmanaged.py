@@ -11,5 +11,6 @@ MAX_RETRY_TIME: Final = timedelta(days=1)
 """How long a failed read or lookup is retried before a message names the gap."""
 UNMANAGED_ADVICE: Final = (
     "The resource is unmanaged: it belongs to no stack, so there is no template to revert to or to update. "
-    "Delete it, import it with CloudFormation's IaC generator or `cdkd import`, or accept the finding"
+    "Accept the finding, or import the resource with CloudFormation's IaC generator or `cdkd import`. "
+    "Delete it only if nobody needs it or its data"
 )

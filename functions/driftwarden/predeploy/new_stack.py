@@ -18,12 +18,13 @@ def find_no_asset(_key: str) -> None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangeSet:
-    """The logical ids that a change set lists, and those whose `Replacement` is `True` or `False`.
+    """The logical ids that a change set lists, imports, or lists with `Replacement` `True` or `False`.
 
     A change set that `is_drift_aware` compares the template with the live resources, and reverts their drift.
     """
 
     listed: frozenset[str] = frozenset()
+    imported: frozenset[str] = frozenset()
     replaced: frozenset[str] = frozenset()
     not_replaced: frozenset[str] = frozenset()
     is_drift_aware: bool = False

@@ -97,10 +97,8 @@ def explain_reset(
         return None
     if change and _is_given_up(old, difference, change):
         return None
-    return ExplainedVerdict(
-        decision.verdict,
-        f"the live value comes from normal operation, not from an edit, and {decision.reason}",
-    )
+    reason = f"the live value comes from normal operation, not from an edit, and {decision.reason}"
+    return decision._replace(reason=reason)
 
 
 def _is_given_up(old: ResourceState, difference: Difference, change: ResourceChange) -> bool:

@@ -15,11 +15,12 @@ from driftwarden.compare.owners.foreign_values import check_child
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import SuppressionKind
-from driftwarden.core.model import ForeignResource, OtherStacks
+from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
 from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_unknown
-from driftwarden.keep.template.changes import ResourceChange
+from driftwarden.keep.template.changes import Action, ResourceChange
 from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.resource.result import ResourceScanResult
 
@@ -31,6 +32,8 @@ class OtherDeclaration(Enum):
     SAME_VALUE = auto()
     DIFFERENT_VALUE = auto()
     """It declares another value, or one that cannot be confirmed to match."""
+    NOT_IMPORTED = auto()
+    """The deploy would create what exists already, such as a route, which fails whatever the values are."""
 
 
 class WrittenResources(OtherStacks):
@@ -41,6 +44,7 @@ class WrittenResources(OtherStacks):
     """
 
     def __init__(self, changes: Mapping[str, ResourceChange], ref: StackRef) -> None:
+        self._changes = changes
         self._resources: list[ForeignResource] = []
         for logical_id, change in changes.items():
             if change.record is None or change.is_untouched:
@@ -56,6 +60,11 @@ class WrittenResources(OtherStacks):
 
     def find_by_type(self, *type_names: str) -> Iterator[ForeignResource]:
         return (record for record in self._resources if get_lookup_type(record) in type_names)
+
+    def is_created(self, logical_id: str) -> bool:
+        """Return whether the deploy creates a resource in AWS, as opposed to updating or importing it."""
+        change = self._changes[logical_id]
+        return change.action in (Action.CREATE, Action.REPLACE) and not change.is_imported
 
 
 def match_other_declaration(
@@ -73,15 +82,7 @@ def match_other_declaration(
     if result.children:
         addition = result.children.additions.get(difference.path)
     if addition and addition.child:
-        collection = addition.collection
-        child = addition.child
-        matcher = ChildMatcher(collection, result.record, written, context.region)
-        (owner,) = matcher.find_declarations([child])
-        if owner is None:
-            return OtherDeclaration.NONE
-        if not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes:
-            return OtherDeclaration.SAME_VALUE
-        return OtherDeclaration.DIFFERENT_VALUE
+        return _match_child(addition.collection, addition.child, result.record, written, context)
 
     values = result.resolved_baseline.values
     for item in find_differences(result.record, values, result.live, context, include_foreign=True):
@@ -93,3 +94,22 @@ def match_other_declaration(
         if item.owner_stack:
             return OtherDeclaration.DIFFERENT_VALUE
     return OtherDeclaration.NONE
+
+
+def _match_child(
+    collection: ChildCollection,
+    child: Child,
+    parent: ResourceState,
+    written: WrittenResources,
+    context: ComparisonContext,
+) -> OtherDeclaration:
+    matcher = ChildMatcher(collection, parent, written, context.region)
+    (owner,) = matcher.find_declarations([child])
+    if owner is None:
+        return OtherDeclaration.NONE
+    imported_types = [item.resource_type for item in collection.declared_by if item.needs_import]
+    if owner.resource_type in imported_types and written.is_created(owner.logical_id):
+        return OtherDeclaration.NOT_IMPORTED
+    if not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes:
+        return OtherDeclaration.SAME_VALUE
+    return OtherDeclaration.DIFFERENT_VALUE

@@ -106,10 +106,93 @@ def test_adoption_that_replaces_the_resource_fails_at_any_threshold(
     assert (result.status, finding["verdict"]) == (status, verdict)
 
 
+@pytest.mark.parametrize(
+    ("kind", "declared", "edit", "replacement", "statuses"),
+    [
+        (
+            "AutoScaling::AutoScalingGroup",
+            {"LaunchTemplate": {"Version": "1"}},
+            {"LaunchTemplate": {"Version": "2"}},
+            "Conditional",
+            [0, 0],
+        ),
+        ("SSM::Document", {"TargetType": "/"}, {"TargetType": "/AWS::EC2::Instance"}, "", [2, 0]),
+        ("SSM::Document", {"TargetType": "/"}, {"TargetType": "/AWS::EC2::Instance"}, "True", [1, 1]),
+        ("EC2::VPC", {"InstanceTenancy": "dedicated"}, {"InstanceTenancy": "default"}, "", [2, 2]),
+    ],
+)
+def test_threshold_applies_to_a_possible_replacement_only_of_a_stateless_type(
+    app: App, *, kind: str, declared: Any, edit: Any, replacement: str, statuses: list[int]
+) -> None:
+    app.deploy(kind, declared, edit)
+    results = [
+        app.predeploy(app.change(edit), "--fail-on", level, replacement=replacement)
+        for level in ("low", "critical")
+    ]
+    assert [result.status for result in results] == statuses
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "status"),
+    [
+        ("DynamoDB::Table", "TableName", 1),
+        ("Elasticsearch::Domain", "DomainName", 1),
+        ("Timestream::Table", "TableName", 1),
+        ("CloudWatch::Alarm", "AlarmName", 0),
+    ],
+)
+def test_threshold_does_not_hide_that_data_is_deleted(app: App, kind: str, name: str, status: int) -> None:
+    app.deploy(
+        kind, {name: "it", "Tags": [{"Key": "team", "Value": "a"}]}, {"Tags": [{"Key": "team", "Value": "b"}]}
+    )
+    removed = app.predeploy({"Resources": {}}, "--fail-on", "critical")
+    renamed = app.predeploy(app.change({name: "other"}), "--fail-on", "critical")
+    updated = app.predeploy(app.change({"Tags": [{"Key": "team", "Value": "c"}]}), "--fail-on", "critical")
+    assert (removed.status, renamed.status, updated.status) == (status, status, 0)
+    assert (
+        "first deploy the resource with `DeletionPolicy: Retain`" in " ".join(removed.out.split())
+    ) == bool(status)
+
+    app.stack.template["Resources"]["It"]["DeletionPolicy"] = "Retain"
+    assert app.predeploy({"Resources": {}}, "--fail-on", "critical").status == 0
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "values", "setting"),
+    [
+        (
+            "OpenSearchService::Domain",
+            "EngineVersion",
+            ("OpenSearch_2.11", "OpenSearch_2.19"),
+            "EnableVersionUpgrade",
+        ),
+        ("Elasticsearch::Domain", "ElasticsearchVersion", ("7.9", "7.10"), "EnableVersionUpgrade"),
+        ("ElastiCache::ReplicationGroup", "NumNodeGroups", (2, 3), "UseOnlineResharding"),
+    ],
+)
+def test_upgrade_replaces_the_resource_without_its_update_policy(
+    app: App, kind: str, name: str, values: Any, setting: str
+) -> None:
+    app.deploy(kind, {name: values[0]}, {name: values[1]})
+    step = f"first set `{setting}: true` in the resource's UpdatePolicy"
+    for result in (app.keep(), app.account.run("explain", "Shop", "It")):
+        assert step in " ".join(result.out.split())
+
+    template = app.change({name: values[1]})
+    template["Conditions"] = {"Always": {"Fn::Equals": ["a", "a"]}}
+    for value, status in ((None, 1), ("false", 1), (True, 0), ({"Fn::If": ["Always", "true", "false"]}, 0)):
+        if value:
+            template["Resources"]["It"]["UpdatePolicy"] = {setting: value}
+        for replacement in ("", "False"):
+            result = app.predeploy(template, "--fail-on", "critical", replacement=replacement)
+            assert (result.status, step in " ".join(result.out.split())) == (status, bool(status))
+
+
 def test_replacement_is_the_headline_and_has_no_value_to_paste(app: App) -> None:
     app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"})
     out = " ".join(app.predeploy(app.change({"DBSubnetGroupName": "private"})).out.split())
-    assert "to keep: do not deploy this template yet. To keep the edit, retain the resource" in out
+    assert "to keep: do not deploy this template yet. To keep the edit, accept the finding" in out
+    assert "follow docs/guides/keep-a-hotfix.md#if-the-change-would-replace-the-resource" in out
     assert out.endswith("Keeping an edit replaces its resource (replaces the resource: 1)")
 
 

@@ -27,11 +27,13 @@ from tests.support.cli.printed_commands import find_command
 from tests.support.cli.runner import CliResult
 from tests.support.cli.terminal import invoke_on_terminal
 from tests.support.cloudformation.account import Account
+from tests.support.cloudformation.assembly import get_verdicts
 from tests.support.cloudformation.fake import NESTED, FakeStack
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 FILE = Path("template.yaml")
+STACK_ID = "arn:aws:cloudformation:us-east-1:123456789012:stack/Shop/1"
 SECRET = "maple9Lantern4quay"
 SAM = "Transform: AWS::Serverless-2016-10-31\n"
 WAIT = "Parameters:\n  Wait: {Type: Number, Default: 5, MaxValue: 100}\n"
@@ -75,9 +77,8 @@ class Shop:
         FILE.write_text(text := head + "Resources:\n" + "".join(resources))
         template = parse_template(text)
         parameters = {key: str(item["Default"]) for key, item in template.parameters.items()}
-        stack_id = "arn:aws:cloudformation:us-east-1:123456789012:stack/Shop/1"
         if head.startswith(SAM):
-            template = expand_sam(template, StackInputs(stack_id=stack_id, parameters=parameters))
+            template = expand_sam(template, StackInputs(stack_id=STACK_ID, parameters=parameters))
         rows: dict[str, Any] = {}
         for key, item in template.resources.items():
             prefix = "https://sqs.us-east-1.amazonaws.com/123456789012/" if "SQS" in item["Type"] else ""
@@ -104,8 +105,27 @@ class Shop:
         """Patch the file, and return the changed lines without their indentation."""
         result = self.run("--write", "--json", *options)
         assert result.status == status, result.out + result.err
-        lines = json.loads(result.out)["diff"].splitlines()[2:]
+        report = json.loads(result.out)
+        if report["written"] or report["parameters"]:
+            self._check_with_predeploy(report)
+        lines = report["diff"].splitlines()[2:]
         return [line[0] + line[1:].strip() for line in lines if line[0] in "+-"]
+
+    def _check_with_predeploy(self, report: Any) -> None:
+        """Check that `predeploy` finds the kept edits adopted, unless `keep` has warned of a replacement."""
+        if "replace" in " ".join(report["notes"]):
+            return
+        template = parse_template(FILE.read_text())
+        if "Transform" in template.document:
+            defaults = {key: str(item["Default"]) for key, item in template.parameters.items()}
+            inputs = StackInputs(stack_id=STACK_ID, parameters=defaults | report["parameters"])
+            template = expand_sam(template, inputs)
+        Path("kept.json").write_text(json.dumps(template.document))
+        parameters = [f"--parameters={name}={value}" for name, value in report["parameters"].items()]
+        verdicts = get_verdicts(self.account.run("predeploy", "kept.json", "Shop", "--json", *parameters))
+        for item in report["findings"]:
+            if item["status"] in ("kept", "needsParameter"):
+                assert verdicts[f"{item['logicalId']}:{item['path']}"] == "adopted"
 
     def refuse(self, *options: str, stack: str = "Shop") -> str:
         """Check that nothing is kept, and return the reasons."""
@@ -671,6 +691,38 @@ def test_on_demand_table_declares_no_capacity(shop: Shop) -> None:
     Path("new.yaml").write_text(FILE.read_text().replace("5", "7"))
     assert "remove ProvisionedThroughput from" in shop.account.run("predeploy", "new.yaml", "Shop").out
     assert shop.keep() == [f"-{units}", "+BillingMode: PAY_PER_REQUEST"]
+
+
+def test_on_demand_stream_declares_no_shards(shop: Shop) -> None:
+    shop.deploy(
+        declare("Clicks", "Kinesis::Stream", "ShardCount: 1", "StreamModeDetails: {StreamMode: PROVISIONED}")
+    )
+    shop.edit("Clicks", {"StreamModeDetails.StreamMode": "ON_DEMAND", "ShardCount": ABSENT})
+    assert shop.keep() == [
+        "-ShardCount: 1",
+        "-StreamModeDetails: {StreamMode: PROVISIONED}",
+        "+StreamModeDetails: {StreamMode: ON_DEMAND}",
+    ]
+    assert shop.account.run("predeploy", str(FILE), "Shop").status == 0
+
+
+def test_route_gets_another_kind_of_target(shop: Shop) -> None:
+    route = ("RouteTableId: rtb-1", "DestinationCidrBlock: 10.9.0.0/16", "NatGatewayId: nat-1")
+    shop.deploy(declare("Out", "EC2::Route", *route))
+    shop.edit("Out", {"NatGatewayId": ABSENT, "TransitGatewayId": "tgw-1"})
+    assert shop.keep() == ["-NatGatewayId: nat-1", "+TransitGatewayId: tgw-1"]
+    assert shop.account.run("predeploy", str(FILE), "Shop").status == 0
+    FILE.write_text(FILE.read_text().replace("tgw-1", "tgw-2"))
+    assert "OVERWRITTEN: Out:NatGatewayId" in shop.account.run("predeploy", str(FILE), "Shop").out
+
+
+def test_domain_is_upgraded_only_with_its_update_policy(shop: Shop) -> None:
+    shop.deploy(declare("Search", "OpenSearchService::Domain", "EngineVersion: OpenSearch_2.11"))
+    shop.edit("Search", {"EngineVersion": "OpenSearch_2.19"})
+    assert "replaces the resource" in shop.refuse()
+    FILE.write_text(FILE.read_text() + "    UpdatePolicy: {EnableVersionUpgrade: true}\n")
+    assert "replace" not in shop.run().output
+    assert shop.keep() == ["-EngineVersion: OpenSearch_2.11", "+EngineVersion: OpenSearch_2.19"]
 
 
 def test_other_side_of_an_exclusion_is_written_from_the_live_resource(shop: Shop) -> None:

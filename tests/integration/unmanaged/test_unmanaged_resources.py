@@ -214,7 +214,7 @@ def test_explain_shows_it_and_revert_and_keep_refuse_it(fleet: CreationFleet) ->
     ):
         result = run(*command, "--source", "cloudformation")
         assert result.status != 0
-        assert "Delete it, import it" in " ".join(result.err.split())
+        assert "Accept the finding, or import the resource" in " ".join(result.err.split())
 
 
 def test_resource_that_is_gone_or_in_any_stack_is_dropped(

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
@@ -43,12 +43,15 @@ class FakeStack:
     def set_status(self, status: str) -> None:
         self.description["StackStatus"] = status
 
-    def add_change_set(self, name: str, template: Any, replacements: Mapping[str, str]) -> None:
+    def add_change_set(
+        self, name: str, template: Any, replacements: Mapping[str, str], imported: Sequence[str] = ()
+    ) -> None:
         """Record a change set, given its processed template and the `Replacement` of each change."""
         changes = [
             {"ResourceChange": {"LogicalResourceId": key, "Replacement": value}}
             for key, value in replacements.items()
         ]
+        changes += [{"ResourceChange": {"LogicalResourceId": key, "Action": "Import"}} for key in imported]
         self.change_sets[name] = {
             **self.description,
             "Status": "CREATE_COMPLETE",

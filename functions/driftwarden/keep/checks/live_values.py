@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.model import Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.keep.checks.offline import PropertyLocation, build_sharing_refusal, format_template_paths
 from driftwarden.keep.template.changes import Action, ResourceChange
@@ -14,8 +14,7 @@ from driftwarden.keep.text.refusal import Refusal
 from driftwarden.keep.values.adoption import AdoptionChecker
 from driftwarden.keep.values.eligibility import KeepCandidate
 from driftwarden.keep.values.pairing import normalize
-from driftwarden.keep.values.planning import ValuePlanner
-from driftwarden.properties.rules.elements import get_element, iter_differing_elements
+from driftwarden.properties.rules.elements import iter_differing_elements
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.state.template.unknowns import fill_unknowns
 
@@ -58,17 +57,9 @@ class DeclarationChecker:
 
     def declares(self, item: KeepCandidate, record: ResourceState) -> bool:
         """Return whether `record`, a resource as the file declares it, has the finding's live value."""
-        result = item.result
-        difference = item.difference
-        if get_element(record.resource_type, record.properties, difference.path) is not ABSENT:
-            return self._adoption.is_declared(result, difference, record)
-
-        # The file omits the property. If that is the way to declare the live value, it is enough that a scan
-        # reports nothing. `is_declared` also needs the scan to report the old value, which it may not do.
-        planned = ValuePlanner(record, result.live or {}, self._scanner.context).plan([difference])
-        if get_element(record.resource_type, planned, difference.path) is ABSENT:
-            return not self._adoption.differs(record, result.live or {}, difference)
-        return self._adoption.is_declared(result, difference, record)
+        if self._adoption.is_omitted(item.result, item.difference, record):
+            return True
+        return self._adoption.is_declared(item.result, item.difference, record)
 
 
 def _check_as_planned(record: ResourceState, planned: Properties, items: Sequence[KeepCandidate]) -> None:

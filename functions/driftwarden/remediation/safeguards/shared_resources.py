@@ -8,6 +8,7 @@ refused if another stack declares the live value, and gets a warning if another 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.duplicate_declarations import declares_value, find_duplicate_declarations
@@ -17,6 +18,11 @@ from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.warnings import UpdateWarning
+
+_ADVICE: Final = (
+    "Declare the same value in both stacks. To declare the resource in only one stack, first deploy "
+    "`DeletionPolicy: Retain` in the other stack, or removing the resource there deletes it"
+)
 
 
 def find_conflicts(
@@ -29,8 +35,7 @@ def find_conflicts(
         if declares_value(differ, other, name, live):
             reason = (
                 f"stack {other.stack.name} declares the live value of {name} for the same resource "
-                f"({other.logical_id}), so a revert would cause drift in that stack. Declare the resource in "
-                "only one stack, or with the same value in both stacks"
+                f"({other.logical_id}), so a revert would cause drift in that stack. {_ADVICE}"
             )
             blockers[name] = Blocker(RefusalKind.REFUSED, reason)
     return blockers
@@ -44,8 +49,7 @@ def list_conflict_warnings(
     return [
         UpdateWarning(
             f"stack {other.stack.name} records another value of {name} for the same resource "
-            f"({other.logical_id}), so that stack stays drifted after this revert. Declare the resource in "
-            "only one stack, or with the same value in both stacks",
+            f"({other.logical_id}), so that stack stays drifted after this revert. {_ADVICE}",
             (name,),
         )
         for other, name in _iter_disagreements(differ, desired)

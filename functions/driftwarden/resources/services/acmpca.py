@@ -22,4 +22,5 @@ CERTIFICATE_AUTHORITY = ParentType(
             arn="{id}",
         ),
     ),
+    has_data=True,
 )

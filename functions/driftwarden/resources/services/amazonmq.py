@@ -32,4 +32,5 @@ BROKER = ResourceType(
         not_resent=("Users",),
         evidence="registry schema: an update of an ActiveMQ user also sets its password",
     ),
+    has_data=True,
 )

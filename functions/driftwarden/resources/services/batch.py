@@ -18,6 +18,7 @@ COMPUTE_ENVIRONMENT = ResourceType(
         "ComputeResources.Ec2Configuration": Prop(initial_value=UNKNOWN, evidence=RECORDED),
         "ComputeResources.MaxvCpus": Prop(titles=(("the environment cannot run jobs", becomes(0, "0")),)),
     },
+    is_stateless=True,
 )
 
 

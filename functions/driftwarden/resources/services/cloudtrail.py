@@ -258,4 +258,5 @@ EVENT_DATA_STORE = ParentType(
             default=True, evidence='CloudTrail User Guide, "Create an event data store"'
         ),
     },
+    has_data=True,
 )

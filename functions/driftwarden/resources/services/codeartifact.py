@@ -19,4 +19,5 @@ REPOSITORY = ResourceType(
     properties={
         "PermissionsPolicyDocument": Prop(never_defaulted=True, evidence=RECORDED),
     },
+    has_data=True,
 )

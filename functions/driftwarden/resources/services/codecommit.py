@@ -61,4 +61,5 @@ REPOSITORY = ResourceType(
     update_handler=UpdateHandler(
         not_resent=("Code",), evidence="registry schema: it is used only to create the repository"
     ),
+    has_data=True,
 )

@@ -31,4 +31,5 @@ LOAD_BALANCER = ResourceType(
             initial_value=UNKNOWN,
         ),
     },
+    is_stateless=True,
 )

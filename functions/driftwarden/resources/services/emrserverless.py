@@ -18,4 +18,5 @@ APPLICATION = ResourceType(
         "MaximumCapacity.Memory": _QUANTITY,
         "Type": Prop(kind=ComparisonKind.CASELESS, evidence=RECORDED),
     },
+    is_stateless=True,
 )

@@ -22,6 +22,7 @@ CERTIFICATE = ResourceType(
 INSTANCE = ResourceType(
     name="AWS::Lightsail::Instance",
     properties={"Networking.Ports": Prop(initial_value=UNKNOWN, evidence=RECORDED)},
+    has_data=True,
 )
 
 
@@ -37,4 +38,5 @@ DATABASE = ResourceType(
         ),
         fields={"BackupRetention": "pendingModifiedValues.backupRetentionEnabled"},
     ),
+    has_data=True,
 )

@@ -7,6 +7,7 @@ from driftwarden.resources.spec.update_handler import UpdateHandler
 GEOFENCE_COLLECTION = ResourceType(
     name="AWS::Location::GeofenceCollection",
     deploy_inputs=("PricingPlanDataSource",),
+    has_data=True,
 )
 
 
@@ -14,6 +15,7 @@ TRACKER = ResourceType(
     name="AWS::Location::Tracker",
     deploy_inputs=("PricingPlanDataSource",),
     update_handler=UpdateHandler(reset_values={"PositionFiltering": "TimeBased"}, evidence=LIVE_REVERT),
+    has_data=True,
 )
 
 

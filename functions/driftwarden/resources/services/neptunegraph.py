@@ -10,4 +10,5 @@ GRAPH = ResourceType(
         "DeletionProtection": Prop(default=True, evidence=SCHEMA_DESCRIPTION),
         "PublicConnectivity": Prop(default=False, evidence=SCHEMA_DESCRIPTION),
     },
+    has_data=True,
 )

@@ -50,7 +50,10 @@ def _build_pending_values(service: str, operation: str) -> PendingValues:
 
 
 ELASTICSEARCH_DOMAIN = ResourceType(
-    name="AWS::Elasticsearch::Domain", pending=_build_pending_values("es", "DescribeElasticsearchDomain")
+    name="AWS::Elasticsearch::Domain",
+    pending=_build_pending_values("es", "DescribeElasticsearchDomain"),
+    has_data=True,
+    update_policies={"ElasticsearchVersion": "EnableVersionUpgrade"},
 )
 
 DOMAIN = ResourceType(
@@ -76,4 +79,5 @@ DOMAIN = ResourceType(
         f"the rest: {LIVE_REVERT}",
     ),
     has_data=True,
+    update_policies={"EngineVersion": "EnableVersionUpgrade"},
 )

@@ -142,6 +142,7 @@ TABLE_BUCKET = ParentType(
         ),
     },
     writes=(CLOUD_CONTROL_WRITE,),
+    has_data=True,
 )
 
 

@@ -67,4 +67,5 @@ VECTOR_BUCKET = ParentType(
         ),
     },
     writes=(CLOUD_CONTROL_WRITE,),
+    has_data=True,
 )

@@ -60,6 +60,7 @@ NOTEBOOK_INSTANCE = ResourceType(
             evidence="UpdateNotebookInstance reference",
         ),
     },
+    has_data=True,
 )
 
 

@@ -44,7 +44,8 @@ class ConflictFinder:
         if stacks := sorted(self._iter_policy_writers(difference)):
             conflict = (
                 f"stack {format_stack_name(stacks[0])} declares the live value of this policy, so the two "
-                "stacks overwrite each other. Rename the policy in one stack, or declare it only once"
+                "stacks overwrite each other. Give the policy a new name in each stack, because renaming or "
+                "removing it in one stack also deletes it for the other stack"
             )
         elif difference.expected is ABSENT and difference.path[:-1] in self._differ.root.rules.owned_by:
             name = str(difference.path[0])

@@ -189,6 +189,7 @@ GRAPHQL_API = ParentType(
         only_with("AuthenticationType", kind, paths=(config,), evidence=SCHEMA_DESCRIPTION)
         for kind, config in _AUTHENTICATION.items()
     ),
+    is_stateless=True,
 )
 
 

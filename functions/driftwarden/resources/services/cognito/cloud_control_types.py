@@ -106,6 +106,7 @@ USER_POOL_IDENTITY_PROVIDER = ResourceType(
 IDENTITY_POOL = ResourceType(
     name="AWS::Cognito::IdentityPool",
     update_handler=UpdateHandler(reset_values={"AllowClassicFlow": False}, evidence=LIVE_REVERT),
+    has_data=True,
 )
 
 LOG_DELIVERY = ResourceType(

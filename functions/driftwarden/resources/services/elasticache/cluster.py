@@ -269,4 +269,5 @@ SERVERLESS_CACHE = ResourceType(
         "MajorEngineVersion": Prop(refuse=DOWNGRADE_REFUSAL, evidence="Version Management for ElastiCache"),
     },
     update_handler=UpdateHandler(reset_values={"Description": " "}, evidence=LIVE_REVERT),
+    has_data=True,
 )

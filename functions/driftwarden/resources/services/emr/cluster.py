@@ -333,6 +333,7 @@ CLUSTER = ResourceType(
         _TAGS,
         _SIZES,
     ),
+    has_data=True,
 )
 
 

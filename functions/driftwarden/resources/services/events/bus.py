@@ -208,4 +208,5 @@ ARCHIVE = ResourceType(
     properties={
         "RetentionDays": Prop(initial_value=0, unlimited=0, evidence=TEMPLATE_REFERENCE),
     },
+    has_data=True,
 )

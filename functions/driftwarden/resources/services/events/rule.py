@@ -243,4 +243,5 @@ RULE = ResourceType(
     # A rule needs one of them, so one can replace the other (PutRule reference).
     reverted_together=(("EventPattern", "ScheduleExpression"),),
     writes=(_RULE, *_TOGGLES, _TARGETS, _RULE_TAGS),
+    is_stateless=True,
 )

@@ -144,6 +144,7 @@ DATABASE = ResourceType(
         "DatabaseInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
         "DatabaseName": Prop(response_path="Name"),
     },
+    has_data=True,
 )
 
 _TABLE: Final = {"Description": "", "PartitionKeys": [], "Parameters": {}}
@@ -230,6 +231,7 @@ TABLE = ResourceType(
         ),
     },
     writes=(CLOUD_CONTROL_WRITE,),
+    has_data=True,
 )
 
 CONNECTION = ResourceType(
