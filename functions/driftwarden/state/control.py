@@ -255,7 +255,7 @@ class ControlStore:
         return self._load(key, UnconfirmedDocument(reverts=[])).list_recent()
 
     def add_unconfirmed(self, ref: StackRef, added: Sequence[UnconfirmedRevert]) -> None:
-        """Record unconfirmed reverts. Call it under the stack's lock. Raises like `save_unconfirmed`."""
+        """Record unconfirmed reverts. Raises like `save_unconfirmed`."""
         save_unconfirmed(self.bucket, self._keys.build_unconfirmed_key(ref), added)
 
     def _load(self, key: str, empty: M) -> M:

@@ -1,4 +1,4 @@
-"""Records the reverts that AWS accepted but did not yet show, so that a later scan can check them.
+"""Records the reverts that AWS accepted but did not confirm, so that a later scan can check them.
 
 Scanners only read this object. An entry can cause an alert, but it never hides a finding.
 """

@@ -23,5 +23,5 @@ class RevertStatus(StrEnum):
 
     @property
     def is_applied(self) -> bool:
-        """Whether AWS accepted all changes and showed nothing that contradicts them."""
+        """Whether AWS accepted all changes and showed no value that contradicts them."""
         return self in (RevertStatus.REVERTED, RevertStatus.UNCONFIRMED)

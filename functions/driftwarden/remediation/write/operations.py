@@ -163,9 +163,11 @@ def send_request(write: Write, update: UpdateContext, params: Any, values: Mappi
         request = write.finalize_request(update, dict(request))
         if not request:
             return
-    update.call(write.operation, request, already_applied_codes=write.already_applied_codes)
+    response = update.call(write.operation, request, already_applied_codes=write.already_applied_codes)
     if write.wait_until:
         update.wait(write.wait_until)
+    if write.wait_for:
+        write.wait_for(update, response)
 
 
 def run_check(write: Write | ListWrite | CustomWrite, update: UpdateContext) -> None:

@@ -62,6 +62,7 @@ class Write:
             `check` applies to every property.
         finalize_request: Adds or removes dependent fields. An empty result is not sent.
         wait_until: After the request, the main call is polled until this returns true.
+        wait_for: Replaces `wait_until` if the wait needs the request's response, which it is given.
         already_applied_codes: Error codes that mean the change is already in effect.
         service: boto3 service name, if it differs from the type's.
         action: IAM action, if it is not `prefix:operation`.
@@ -77,6 +78,7 @@ class Write:
     sent_by_handler: bool = False
     finalize_request: Callable[[ResourceUpdate, dict[str, Any]], Mapping[str, Any]] | None = None
     wait_until: Callable[[ResourceUpdate], bool] | None = None
+    wait_for: Callable[[ResourceUpdate, Any], None] | None = None
     already_applied_codes: tuple[str, ...] = ()
     service: str = ""
     action: str = ""
