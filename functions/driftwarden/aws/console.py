@@ -8,7 +8,16 @@ from urllib.parse import quote, unquote
 
 from driftwarden.core.arns import get_arn_region
 
-_HOSTS_BY_REGION_PREFIX: Final = {"cn-": "console.amazonaws.cn", "us-gov-": "console.amazonaws-us-gov.com"}
+_DOMAIN: Final = "aws.amazon.com"
+_DOMAINS_BY_REGION_PREFIX: Final = {"cn-": "amazonaws.cn", "us-gov-": "amazonaws-us-gov.com"}
+
+
+def get_console_domain(region: str) -> str:
+    """Return the domain of the console and of the sign-in page in a region's partition."""
+    for prefix, domain in _DOMAINS_BY_REGION_PREFIX.items():
+        if region.startswith(prefix):
+            return domain
+    return _DOMAIN
 
 
 def build_console_url(region: str, page: str) -> str:
@@ -19,10 +28,10 @@ def build_console_url(region: str, page: str) -> str:
         page: URL-encoded path without a leading slash, with an optional query and fragment.
     """
     region = quote(region, safe="", errors="replace")
-    host = f"{region}.console.aws.amazon.com"
-    for prefix, partition_host in _HOSTS_BY_REGION_PREFIX.items():
-        if region.startswith(prefix):
-            host = partition_host
+    domain = get_console_domain(region)
+    host = f"console.{domain}"
+    if domain == _DOMAIN:
+        host = f"{region}.{host}"
 
     location, separator, fragment = page.partition("#")
     path, _, query = location.partition("?")
@@ -53,5 +62,5 @@ def decode_console_url(url: str) -> str:
 
 def is_console_url(url: str) -> bool:
     """Return whether a URL leads to the console. URLs from stored reports are checked before linking."""
-    hosts = "|".join(map(re.escape, ("console.aws.amazon.com", *_HOSTS_BY_REGION_PREFIX.values())))
-    return re.match(rf"https://([a-z0-9-]+\.)?({hosts})/", url) is not None
+    domains = "|".join(map(re.escape, (_DOMAIN, *_DOMAINS_BY_REGION_PREFIX.values())))
+    return re.match(rf"https://([a-z0-9-]+\.)?console\.({domains})/", url) is not None

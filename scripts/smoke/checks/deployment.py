@@ -109,13 +109,15 @@ def _find_log_group(clients: Clients, function: str) -> str:
 
 def check_pages(bucket: ReportBucket, stack: str, seconds: float) -> Result:
     """Wait until the start page links the status page, and that and the history page name an edited stack."""
-    expected = {START_PAGE_KEY: "status.html", STATUS_PAGE_KEY: stack, HISTORY_PAGE_KEY: stack}
+    missing = {START_PAGE_KEY: "status.html", STATUS_PAGE_KEY: stack, HISTORY_PAGE_KEY: stack}
 
-    def list_missing() -> list[str]:
-        return [key for key, text in expected.items() if text.encode() not in (bucket.get_body(key) or b"")]
+    def are_complete() -> bool:
+        for key, text in tuple(missing.items()):
+            if text.encode() in (bucket.get_body(key) or b""):
+                del missing[key]
+        return not missing
 
-    poll(lambda: not list_missing(), seconds)
-    if missing := list_missing():
+    if not poll(are_complete, seconds):
         return Result(Verdict.FAILS, f"Missing or incomplete after {seconds:.0f} s: {', '.join(missing)}.")
     return Result(Verdict.HOLDS, "All three exist, and the status and history pages name the edited stack.")
 

@@ -140,6 +140,8 @@ def test_deletion_counts_after_an_update_but_not_after_a_failed_creation(
 
 
 EXPORTED = {"AWS_ACCESS_KEY_ID": "id", "AWS_SESSION_TOKEN": "token"}
+TESTER = ["--email", "ann@example.com"]
+"""With a tester, the credentials must last four hours instead of two."""
 
 
 @pytest.mark.parametrize(
@@ -148,6 +150,8 @@ EXPORTED = {"AWS_ACCESS_KEY_ID": "id", "AWS_SESSION_TOKEN": "token"}
         (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "2026-01-01T13:59:00Z"}, [], "valid only until", True),
         (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "2026-01-01T15:00:00+02:00"}, [], "valid only until", True),
         (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "soon"}, [], "is not an ISO 8601 time", True),
+        (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "2026-01-01T15:59:00Z"}, TESTER, "valid only until", True),
+        (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "2026-01-01T16:01:00Z"}, TESTER, "", False),
         (EXPORTED, [], "their expiry is unknown", False),
         (EXPORTED | {"AWS_CREDENTIAL_EXPIRATION": "2026-01-01T14:01:00Z"}, [], "", False),
         (
