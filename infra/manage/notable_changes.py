@@ -11,6 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from driftwarden.core.advice import CONFIRM_EMAIL
 from driftwarden.core.formatting.names import format_count, join_names
 from driftwarden.core.property_paths import get_value
 from driftwarden.fleet.settings import LISTED_STACK_KEY, SETTINGS_ENV_VAR
@@ -307,9 +308,7 @@ def describe_confirmations(changes: Sequence[StackChange]) -> Iterator[str]:
         if gained and ":" not in receiver:
             yield (
                 f"{receiver} must confirm {format_count(len(gained), 'email')} from AWS Notifications "
-                f"within 48 hours, to get {join_names(gained)}. Paste each link into the SNS console instead "
-                "of clicking it, so that a mail scanner cannot unsubscribe the address. "
-                "See docs/guides/install.md#deploy."
+                f"within 48 hours, to get {join_names(gained)}. {CONFIRM_EMAIL}"
             )
 
 

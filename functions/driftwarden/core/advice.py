@@ -34,6 +34,13 @@ DRIFT_AWARE_CHANGE_SET: Final = (
     "A change set with `--deployment-mode REVERT_DRIFT` may also recreate it, but acts on the whole stack: "
     "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"
 )
+CONFIRM_EMAIL: Final = (
+    "Paste the link of each confirmation email into the SNS console instead of clicking it, so that a mail "
+    "scanner cannot unsubscribe the address. See docs/guides/install.md#deploy."
+)
+ADD_SUBSCRIBER: Final = (
+    "Subscribe to the topic, or confirm the subscription in the SNS console (docs/guides/install.md#deploy)."
+)
 _PLAIN_FIRST_WORD: Final = re.compile(r"^(?!cdkd)[a-z]+(?=[ ,']|$)")
 _REMOVE_AND_ADD: Final = "Remove it from the template or CDK app and deploy, then add it back and deploy"
 

@@ -269,8 +269,9 @@ class TestConfirmations:
         output = installed.run("--yes", config=OLD_COPY).output
         assert [line for line in output.splitlines() if "must confirm" in line] == [
             "former@acme.io must confirm 3 emails from AWS Notifications within 48 hours, to get alarms, "
-            "alerts, approval requests. Paste each link into the SNS console instead of clicking it, so that "
-            "a mail scanner cannot unsubscribe the address. See docs/guides/install.md#deploy."
+            "alerts, approval requests. Paste the link of each confirmation email into the SNS console "
+            "instead of clicking it, so that a mail scanner cannot unsubscribe the address. "
+            "See docs/guides/install.md#deploy."
         ]
 
     def test_existing_subscriptions_need_no_confirmation(self, current: Templates) -> None:

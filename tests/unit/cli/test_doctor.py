@@ -294,15 +294,24 @@ def test_reports_an_unconfirmed_webhook_without_its_secret() -> None:
 
 
 @pytest.mark.usefixtures("aws")
-def test_advises_confirming_an_email_address_in_the_sns_console() -> None:
+@pytest.mark.parametrize(
+    ("protocol", "endpoint", "is_email"),
+    [("email", "ops@example.com", True), ("https", "https://a.test", False)],
+)
+def test_warns_of_mail_scanners_only_for_an_unconfirmed_email_address(
+    protocol: str, endpoint: str, is_email: bool
+) -> None:
     deploy()
     clients = Clients()
-    pending = {"SubscriptionArn": "PendingConfirmation", "Endpoint": "ops@example.com"}
+    pending = {"SubscriptionArn": "PendingConfirmation", "Protocol": protocol, "Endpoint": endpoint}
     with Stubber(clients.retrying_client("sns")) as sns:
         for _ in ("Alerts", "Alarms"):
             sns.add_response("list_subscriptions_by_topic", {"Subscriptions": [pending]})
         (fix,) = {check.fix for check in run_checks(clients, "Driftwarden") if check.status == "fail"}
-    assert "into the SNS console, so that a mail scanner cannot unsubscribe" in fix
+    assert ("so that a mail scanner cannot unsubscribe" in fix, "SubscribeURL" in fix) == (
+        is_email,
+        not is_email,
+    )
 
 
 @pytest.mark.usefixtures("aws")

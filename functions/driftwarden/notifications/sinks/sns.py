@@ -21,6 +21,7 @@ from typing import Any, Final
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import ACCESS_DENIED_CODES, format_aws_error, get_error_code
 from driftwarden.aws.errors import wrap_aws_errors
+from driftwarden.core.advice import ADD_SUBSCRIBER
 from driftwarden.core.errors import ConfigurationError, NoSubscriber, PublishError
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.storage.s3 import AWS_ERRORS
@@ -194,8 +195,7 @@ def _require_subscriber(clients: Clients, topic_arn: str) -> Iterator[None]:
     if not has_subscriber:
         raise NoSubscriber(
             f"The SNS topic {topic_arn} has no confirmed subscriber, so the alert was not sent and will be "
-            "retried. Subscribe to the topic, or confirm the subscription in the SNS console "
-            "(docs/guides/install.md#deploy)."
+            f"retried. {ADD_SUBSCRIBER}"
         )
     yield
 
