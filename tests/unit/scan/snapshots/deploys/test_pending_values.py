@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -172,6 +173,28 @@ class TestExpressMode:
         database.is_changing = is_changing
         assert database.scan(live) == database.scan() == paths
         assert all(item.suppression and item.suppression.recheck_at for item in database.suppressed)
+
+    @pytest.mark.parametrize(("live", "paths"), [(MEDIUM, []), ({CLASS: "db.t3.micro"}, [CLASS])])
+    def test_accepted_value_is_no_drift_while_aws_replaces_it(self, live: Any, paths: list[str]) -> None:
+        database = watch("cloudformation", SMALL)
+        database.scan(MEDIUM)
+        database.accept()
+        assert database.scan() == []
+
+        schedule(database, LARGE, {})
+        database.acceptances = (replace(database.acceptances[0], is_redeclared=True),)
+        database.is_stabilizing = database.is_changing = True
+        assert database.scan(live) == database.scan() == paths
+        # The acceptance has ended, so it does not cover a return to its value.
+        assert database.scan(LARGE) == []
+        assert database.scan(MEDIUM) == [CLASS]
+
+    def test_return_to_the_old_value_is_an_edit_once_the_new_value_was_seen(self) -> None:
+        database = watch("cloudformation", SMALL)
+        schedule(database, LARGE, {})
+        database.is_stabilizing = database.is_changing = True
+        assert database.scan(LARGE) == []
+        assert database.scan(SMALL) == [CLASS]
 
     def test_new_resource_is_stored_once_it_is_ready(self) -> None:
         database = create("cloudformation", LARGE, SMALL | OLD_GROUP)
