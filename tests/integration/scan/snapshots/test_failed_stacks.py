@@ -150,6 +150,24 @@ def test_difference_without_evidence_is_a_named_gap(account: Account, run_scanne
     assert (result.status, "VisibilityTimeout" in result.output) == (2, True)
 
 
+@pytest.mark.parametrize("has_snapshot", [True, False])
+def test_open_finding_stays_drift_after_a_failed_update(
+    account: Account, run_scanner: Scanner, has_snapshot: bool
+) -> None:
+    account.deploy_queue()
+    run_scanner()
+    account.set_timeout(60)
+    run_scanner()
+    fail_before_queue(account)
+    account.cfn.errors["DescribeStackEvents"] = "AccessDenied"
+    if not has_snapshot:
+        s3 = account.client("s3")
+        for item in s3.list_objects_v2(Bucket="reports", Prefix="snapshots/")["Contents"]:
+            s3.delete_object(Bucket="reports", Key=item["Key"])
+    result = account.run("drift", "Shop")
+    assert (result.status, "VisibilityTimeout changed from 90 to 60" in result.output) == (1, True)
+
+
 @pytest.mark.parametrize("status", ["UPDATE_FAILED", "UPDATE_ROLLBACK_FAILED"])
 @pytest.mark.parametrize("row_status", ["UPDATE_COMPLETE", "UPDATE_FAILED"])
 def test_new_value_is_no_drift_if_the_old_template_is_served(
