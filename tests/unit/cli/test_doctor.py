@@ -141,7 +141,7 @@ def test_healthy_stacks_share_one_line(run: CliRunner) -> None:
 
 def test_scan_with_drift_and_an_unread_resource_is_not_called_complete(run: CliRunner) -> None:
     deploy()
-    queue = {"resource_type": "AWS::SQS::Queue", "physical_id": "queue"}
+    queue: dict[str, Any] = {"resource_type": "AWS::SQS::Queue", "physical_id": "queue"}
     store_scan(
         make_resource(logical_id="Gone", outcome=Outcome.DELETED, **queue),
         make_resource(logical_id="Unread", outcome=Outcome.NOT_COMPARED, reason="throttled", **queue),

@@ -14,17 +14,19 @@ from tests.support.tables import table
 
 pytestmark = pytest.mark.usefixtures("requests", "skip_writers")
 
+Json = dict[str, Any]
+
 QUEUE = "arn:aws:sqs:eu-west-1:111122223333:jobs"
-TARGET = {"Id": "a", "Arn": QUEUE, "Input": '{"a":1}'}
-OTHER = {"Id": "b", "Arn": QUEUE}
-EDIT = {"Input": '{"a":2}'}
-RETRIES = {"RetryPolicy": {"MaximumRetryAttempts": 2}}
-GROUP = {"SqsParameters": {"MessageGroupId": "nightly"}}
-DEAD_LETTERS = {"DeadLetterConfig": {"Arn": QUEUE}}
+TARGET: Json = {"Id": "a", "Arn": QUEUE, "Input": '{"a":1}'}
+OTHER: Json = {"Id": "b", "Arn": QUEUE}
+EDIT: Json = {"Input": '{"a":2}'}
+RETRIES: Json = {"RetryPolicy": {"MaximumRetryAttempts": 2}}
+GROUP: Json = {"SqsParameters": {"MessageGroupId": "nightly"}}
+DEAD_LETTERS: Json = {"DeadLetterConfig": {"Arn": QUEUE}}
 SECRET = "q8Zr41vLx0Tt7b"
 
 
-def plan_rule(*reads: list[Properties], declared: Any = (TARGET,)) -> ResolvedStep:
+def plan_rule(*reads: list[Json], declared: Any = (TARGET,)) -> ResolvedStep:
     record = make_record("Events::Rule", {"Targets": list(declared)})
     return plan_last_read(record, *({"Targets": targets} for targets in reads))
 
@@ -47,7 +49,7 @@ def list_removals(planned: ResolvedStep) -> list[str]:
         ),
     },
 )
-def test_revert_restores_the_element_as_it_was(unedited: Properties, added: Properties) -> None:
+def test_revert_restores_the_element_as_it_was(unedited: Json, added: Json) -> None:
     planned = plan_rule([TARGET | unedited], [TARGET | unedited | EDIT | added])
     assert planned.desired.values == {"Targets": [TARGET | unedited]}
     assert list_removals(planned) == []
@@ -60,7 +62,7 @@ def test_field_stays_with_its_element_when_the_list_is_reordered() -> None:
 
 
 @pytest.mark.parametrize("others", [[], [OTHER | DEAD_LETTERS], [OTHER, OTHER | {"Id": "c"}]])
-def test_field_stays_although_other_elements_were_edited_too(others: list[Properties]) -> None:
+def test_field_stays_although_other_elements_were_edited_too(others: list[Json]) -> None:
     planned = plan_rule(
         [OTHER, TARGET | RETRIES], [*others, TARGET | RETRIES | EDIT], declared=[OTHER, TARGET]
     )
