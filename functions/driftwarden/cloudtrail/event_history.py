@@ -204,9 +204,9 @@ class EventHistory:
         first = min(filter(matches, cached.select(window, None)), key=_get_time, default=None)
         if first and not subtract_windows((window[0], get_field(first, "eventTime")), cached.read_windows):
             return first
-        return next(filter(matches, self.list_calls(operation, region, window)), None)
+        return next(filter(matches, self._list_calls(operation, region, window)), None)
 
-    def list_calls(self, operation: str, region: str, window: Window) -> list[TrailRecord]:
+    def _list_calls(self, operation: str, region: str, window: Window) -> list[TrailRecord]:
         """List an operation's successful calls in a window, oldest first. Raises `EventHistoryError`."""
         cached = self._cache.regions[f"{region} {operation}"]
         for part in subtract_windows(window, cached.settled_windows):

@@ -11,6 +11,8 @@ _NAME: Final = r"[\w+=,.@-]{1,64}"
 _ROLE_ARN: Final = re.compile(rf"arn:[a-z-]+:iam::(\d{{12}}):role/(?:\S+/)?({_NAME})", re.ASCII)
 _ROLE: Final = re.compile(rf"(\d{{12}}/)?{_NAME}", re.ASCII)
 IDENTITY_CENTER_PREFIX: Final = "AWSReservedSSO_"
+CDK_SESSION_PREFIX: Final = "aws-cdk-"
+"""The CDK's CLI gives everyone the same deploy role, and names each session `aws-cdk-USER`."""
 
 
 def parse_role(text: str) -> str:

@@ -69,8 +69,8 @@ class Situation:
         initial_stacks: The stacks whose first findings go into the one summary of a fleet's first scans (the
             inventory), instead of separate alerts.
         watched_stacks: All stacks of the fleet, which that summary counts.
-        short_lived: The deleted stacks that appeared after the fleet's first run and existed for less than a
-            week, such as previews of pull requests. Their deletion normally goes to the digest.
+        short_lived: The stacks that appeared after the fleet's first run, and were deleted for the first time
+            within a week, such as previews of pull requests. Their deletion normally goes to the digest.
         manual_stacks: The stacks whose scan a person started. Their changes are sent at once.
         outage_stacks: The stacks that the alert about their account's outage covers, so that they need no
             separate alert about the same fault.

@@ -276,6 +276,12 @@ def test_alert_settings_are_announced_by_what_they_make_quieter(
         (b"", "high", "no longer alert on every scan"),
         (b'[alerts]\ndigest_below = "high"', "medium", "from low to high"),
         (b"", "low", "from high to low"),
+        (
+            b'[alerts.routine_deletions]\n"111122223333/pr-*" = "*"',
+            "high",
+            "send deletions of stack pr-* in account 111122223333 by anyone only in the digest",
+        ),
+        (b"", "low", "Removed routine deletion: send deletions of stack pr-*"),
     ]:
         stack.objects[FILE] = body
         (alert,) = stack.scan() + stack.scan()
@@ -352,6 +358,16 @@ class TestRulesCommands:
             (exclude("Shop", expires="soon"), ":7: expires in entry 1 of exclude"),
             (b'[reminders]\n\nlow = "4h"\n', ":5: reminders: it no longer exists; remove it"),
             (b'[alerts]\n\ndigest_below = "soon"\n', ":7: alerts.digest_below"),
+            (
+                b'[alerts.routine_deletions]\nShop = "Night*"\n',
+                "Shop: expected the name or ARN of one IAM role",
+            ),
+            (b'[alerts.routine_deletions]\nShop = "cdk/aws-cdk-*"\n', "Shop: expected one user's name"),
+            (
+                b'[alerts.routine_deletions]\nShop = "AWSReservedSSO_Dev_1"\n',
+                "people use this Identity Center",
+            ),
+            (b'[alerts.routine_deletions]\n"prod/Shop" = "*"\n', "expected a stack name or pattern"),
             (b"[[exclude", "line 5"),
             (b"\n# \xe9\n", ":6: not UTF-8"),
         ],
