@@ -91,19 +91,23 @@ def _group_by_cause(route: Route, owner: str, updates: list[Update]) -> Iterator
     """Yield the updates as messages. Kinds of change (`Cause`) that affect the same stacks share a message.
 
     For example, a policy and a tag that both changed in stacks A and B share a message. All deleted stacks
-    share another. Problems, and notices that concern no single stack, get one message for each kind.
+    share another, and so do all edits that were lost in stack updates. Problems, and notices that concern no
+    single stack, get one message for each kind.
     """
     deleted = {update.stack for update in updates if update.cause.kind == "destroyed"}
     stacks = {
         cause: frozenset(update.stack for update in group) - deleted
         for cause, group in group_by(updates, lambda update: update.cause).items()
     }
+    with_lost_edit = frozenset(update.stack for update in updates if update.cause.is_lost_edit) - deleted
 
     def get_key(update: Update) -> object:
         if update.stack in deleted:
             return "deleted"
         if update.cause.is_rejection:
             return frozenset({update.stack})
+        if update.cause.is_lost_edit:
+            return with_lost_edit
         if update.is_about_stack:
             return stacks[update.cause]
         return update.cause.kind

@@ -143,11 +143,13 @@ class Publisher:
         from driftwarden.notifications.alert.alarm import Alarm
         from driftwarden.notifications.alert.incident_closure import explain_closure
         from driftwarden.notifications.alert.loader import AlertLoader
+        from driftwarden.notifications.alert.text import format_status_link
         from driftwarden.notifications.sinks.sns import publish_notification
 
         topic = self.context.topics[Route.URGENT]
         alarm = Alarm(self.context.deployment, incident, topic, self.now)
         reasons = explain_closure(members, stacks, self.sender_facts, AlertLoader(self.context))
+        reasons.append(format_status_link(self.context.status_page.console_url))
         publish_notification(self.context.clients, topic, alarm.render_end(reasons))
 
     def _publish_alert(self, message: Message, chat: ChatResult) -> None:

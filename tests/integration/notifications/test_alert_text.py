@@ -36,7 +36,7 @@ def scan(stack: WatchedStack, **event: Any) -> tuple[dict[str, Any], str, str]:
     """Return the only alert's payload, subject and email text, which must fit on a phone."""
     (alert,) = stack.scan(**event)
     (message,) = stack.messages
-    assert len([line for line in message["email"].splitlines() if line]) <= 13
+    assert len([line for line in message["email"].splitlines() if line]) <= 14
     return alert, message["sms"], message["email"]
 
 

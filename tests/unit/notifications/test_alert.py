@@ -80,7 +80,7 @@ class TestDrift:
         assert [command[0] for command in extract_commands(notification.text)] == ["drift", "ui"]
         assert "About Table: A revert cannot restore this. " in notification.text
         assert "run `cdkd orphan Shop/CONSTRUCT_PATH`" in notification.text
-        assert notification.text.count("https://") == 1
+        assert notification.text.count("https://") == 2, "the report and the status page"
 
     def test_json_body_is_compact(self, notification: Alert) -> None:
         payload = json.loads(notification.json)

@@ -95,6 +95,11 @@ def scan_policy(before: Any, after: Any, kind: str = "S3::BucketPolicy") -> Find
         ([READ, LIMIT], [READ, WRITE], "role app may now call s3:PutObject; a Deny was removed or weakened"),
         ([READ, WRITE], [READ], "policy narrowed: s3:PutObject is no longer allowed"),
         ([READ], [READ, LIMIT], "policy narrowed: a Deny now limits s3:GetObject"),
+        (
+            [READ],
+            [READ, {**LIMIT, "Condition": {"DateLessThan": {"aws:TokenIssueTime": "2026-01-01T00:00:00Z"}}}],
+            "policy narrowed: a Deny now limits sessions by their age",
+        ),
         ([READ, WRITE, LIMIT], [READ], "a Deny of s3:GetObject was removed or weakened"),
         (
             [READ, WRITE],

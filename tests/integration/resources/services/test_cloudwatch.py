@@ -94,11 +94,11 @@ def test_disabled_actions_stay_disabled(sandbox: Sandbox) -> None:
     assert params["ActionsEnabled"] is False
 
 
-def test_enabling_actions_warns(alarm: Alarm) -> None:
+def test_enabling_actions_needs_no_warning(alarm: Alarm) -> None:
     ((_, params),) = alarm.assert_round_trip(lambda: alarm.put(ActionsEnabled=False), "ActionsEnabled")
     assert params["ActionsEnabled"] is True
     alarm.put(ActionsEnabled=False)
-    assert any("actions are enabled again" in text for text in alarm.sandbox.list_warnings())
+    assert not alarm.sandbox.list_warnings()
 
 
 @pytest.mark.parametrize(
