@@ -34,7 +34,8 @@ class MemorySizes:
 
     Attributes:
         gate: The four functions that plan, approve and execute a revert.
-        fleet_wide: The functions that read every stack's results: the coordinator, the digest and the pages.
+        fleet_wide: The functions that read every stack's results or resource index: the coordinator, the
+            digest, the pages and the change watcher.
     """
 
     gate: int

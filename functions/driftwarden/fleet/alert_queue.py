@@ -1,4 +1,4 @@
-"""The queue through which a scan outside a run asks its fleet to deliver what it found."""
+"""The queue through which a scan asks its fleet to deliver what it found, without waiting for a run's end."""
 
 from datetime import timedelta
 

@@ -123,7 +123,7 @@ class Situation:
 
     @property
     def is_between_runs(self) -> bool:
-        """Whether a fleet sends alerts outside its scheduled pass over all stacks, as after a change event.
+        """Whether a fleet sends alerts before the end of a run over all stacks, as after a change event.
 
         Alerts are then rate limited, and no reminders are sent.
         """

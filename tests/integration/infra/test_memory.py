@@ -10,7 +10,7 @@ import pytest
 from driftwarden.core.errors import ConfigurationError
 from infra.config.memory import MemorySizes, choose_memory_sizes
 from infra.config.models import load_config
-from scripts.synthesis import SynthesizedApp
+from scripts.synthesis import SynthesizedApp, synthesize
 
 LISTED = '[[stacks]]\nname = "Shop"\nregion = "eu-west-1"\nsource = "cdkd"\n'
 ONE_ACCOUNT = '[[fleets]]\nname = "all"\n'
@@ -61,3 +61,17 @@ def test_only_the_gate_gets_more_for_listed_stacks(large_deployment: Synthesized
     larger = {item["Handler"]: item["MemorySize"] for item in functions if item["MemorySize"] != 512}
     gate = ("plan_revert", "request_approval", "record_decision", "execute_revert")
     assert larger == {f"{name}.handler.handler": 1769 for name in gate}
+
+
+def test_change_watcher_gets_the_memory_of_its_fleet(
+    write_config: Callable[[str], Path], tmp_path: Path
+) -> None:
+    """It loads the resource index of each of the fleet's stacks."""
+    synthesize(write_config(ONE_ACCOUNT), tmp_path / "out", lambda_quotas="standard")
+    functions = SynthesizedApp(tmp_path / "out").find_resources("AWS::Lambda::Function").values()
+    sizes = {item["Handler"].partition(".")[0]: item["MemorySize"] for item in functions}
+    assert (sizes["process_change_events"], sizes["coordinate_fleet"], sizes["scan_stack"]) == (
+        1024,
+        1024,
+        512,
+    )
