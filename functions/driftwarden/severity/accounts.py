@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -119,11 +119,19 @@ def escalate_foreign_account(
         return severity
     if _only_receive_data(new_accounts, difference, live) and new_accounts.issubset(list_members()):
         return replace(_MEMBER_ACCOUNT, controls=severity.controls)
-    wording = _FOREIGN_ACCOUNT.get_wording()
+    noun = name_kind(new_accounts)
+    wording = replace(_FOREIGN_ACCOUNT.get_wording(), title=f"an untrusted AWS {noun} was added")
     if ability := _describe_ability(new_accounts, difference, live, resource_type):
-        subject = "an untrusted AWS account" if len(new_accounts) == 1 else "untrusted AWS accounts"
+        subject = f"an untrusted AWS {noun}" if len(new_accounts) == 1 else f"untrusted AWS {noun}s"
         wording = replace(wording, title=f"{subject} can {ability}")
     return replace(_FOREIGN_ACCOUNT, controls=severity.controls, wording=wording)
+
+
+def name_kind(ids: Iterable[str]) -> str:
+    """Return `organization` if all ids are like `o-a1b2c3d4e5`, and otherwise `account`."""
+    if all(item.startswith("o-") for item in ids):
+        return "organization"
+    return "account"
 
 
 def _describe_ability(accounts: set[str], difference: Difference, live: Any, resource_type: str) -> str:

@@ -22,6 +22,10 @@ _LEAKED_KEY: Final = build_severity(
     Wording(title="an access key has leaked", consequence="this is AWS's quarantine policy"),
 )
 _DENY_ALL: Final = build_severity("A-DENYALL", SeverityLevel.HIGH, "all actions are denied")
+_CUSTOMER_POLICY: Final = Wording(
+    title="a customer managed policy is attached",
+    consequence="its statements were not read, so it may allow or deny anything",
+)
 _POWER_USER: Final = build_severity("A-POWER", SeverityLevel.HIGH, "power user access is granted")
 _MANAGED_POLICY_RULES: Final = {
     "AdministratorAccess": ADMIN,
@@ -52,10 +56,8 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
             severities.append(NARROWER)
         elif name in _MANAGED_POLICY_RULES:
             severities.append(_MANAGED_POLICY_RULES[name])
-        elif resource_type == "AWS::IAM::User":
-            severities.append(USER_POLICY)
         else:
-            severities.append(WIDER)
+            severities.append(_classify_unread_policy(resource_type, arn))
 
     removed = recorded - live
     removed_names = (arn.rsplit("/", 1)[-1] for arn in removed)
@@ -65,6 +67,14 @@ def classify_managed_policies(resource_type: str, change: Difference) -> list[Se
     if removed and not severities:
         return [NARROWER]
     return severities
+
+
+def _classify_unread_policy(resource_type: str, arn: str) -> Severity:
+    """Rate an attached policy as a grant. The words differ for a customer policy, which may only deny."""
+    severity = USER_POLICY if resource_type == "AWS::IAM::User" else WIDER
+    if ":aws:policy/" in arn:
+        return severity
+    return severity.reword(_CUSTOMER_POLICY)
 
 
 def _includes_policy(wide: str, narrow: str) -> bool:

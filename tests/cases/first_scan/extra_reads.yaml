@@ -91,3 +91,43 @@
         Properties: '{"Name": "base", "RoleARN": "arn:aws:iam::123456789012:role/stream"}'
     config:DescribeConfigurationRecorderStatus: {ConfigurationRecordersStatus: [{name: base, recording: true}]}
   expect: no finding
+
+- name: health-check-disabled
+  why: Only GetHealthCheck shows that the check is disabled, and so always healthy.
+  source: https://docs.aws.amazon.com/Route53/latest/APIReference/API_HealthCheckConfig.html
+  resourceType: AWS::Route53::HealthCheck
+  physicalId: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+  properties: {HealthCheckConfig: {Type: TCP, IPAddress: 198.51.100.7, Port: 443}}
+  responses:
+    cloudcontrol:GetResource:
+      TypeName: AWS::Route53::HealthCheck
+      ResourceDescription:
+        Identifier: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+        Properties: '{"HealthCheckConfig": {"Type": "TCP", "IPAddress": "198.51.100.7", "Port": 443}}'
+    route53:GetHealthCheck:
+      HealthCheck:
+        Id: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+        CallerReference: east
+        HealthCheckVersion: 2
+        HealthCheckConfig: {Type: TCP, Disabled: true}
+  expect: finding
+
+- name: health-check-enabled
+  why: An enabled health check is not a finding.
+  source: https://docs.aws.amazon.com/Route53/latest/APIReference/API_HealthCheckConfig.html
+  resourceType: AWS::Route53::HealthCheck
+  physicalId: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+  properties: {HealthCheckConfig: {Type: TCP, IPAddress: 198.51.100.7, Port: 443}}
+  responses:
+    cloudcontrol:GetResource:
+      TypeName: AWS::Route53::HealthCheck
+      ResourceDescription:
+        Identifier: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+        Properties: '{"HealthCheckConfig": {"Type": "TCP", "IPAddress": "198.51.100.7", "Port": 443}}'
+    route53:GetHealthCheck:
+      HealthCheck:
+        Id: 0a1b2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d
+        CallerReference: east
+        HealthCheckVersion: 2
+        HealthCheckConfig: {Type: TCP, Disabled: false}
+  expect: no finding

@@ -232,7 +232,14 @@ class TestIdentityPolicy:
 
     @pytest.mark.parametrize(
         ("owner", "reason"),
-        [("aws", "all actions are denied"), ("111122223333", "additional permissions are granted")],
+        [
+            ("aws", "all actions are denied"),
+            (
+                "111122223333",
+                "a customer managed policy is attached: its statements were not read, "
+                "so it may allow or deny anything",
+            ),
+        ],
     )
     def test_only_the_deny_all_policy_of_aws_is_known_to_grant_nothing(self, owner: str, reason: str) -> None:
         arn = f"arn:aws:iam::{owner}:policy/AWSDenyAll"

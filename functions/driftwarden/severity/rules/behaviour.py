@@ -235,6 +235,15 @@ RULES: Final = (
         title="requests or data go to another destination",
     ),
     BuiltinRule(
+        id="B-HEALTH-CHECK",
+        types="Route53::HealthCheck",
+        paths="Disabled",
+        when=triggers.turns_on,
+        level=SeverityLevel.HIGH,
+        title="the health check is disabled",
+        consequence="Route 53 treats it as always healthy, so DNS does not fail over",
+    ),
+    BuiltinRule(
         id="B-FILTER",
         types="Events::Rule Lambda::EventSourceMapping Logs::SubscriptionFilter Pipes::Pipe "
         "SNS::Subscription",

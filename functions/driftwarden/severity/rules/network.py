@@ -193,6 +193,14 @@ RULES: Final = (
         title="signed URLs may be optional or accepted from other signers",
     ),
     BuiltinRule(
+        id="P-SUBNET-MOVED",
+        types="EC2::SubnetNetworkAclAssociation EC2::SubnetRouteTableAssociation",
+        paths="NetworkAclId RouteTableId",
+        when=triggers.undirected(triggers.is_changed, "the other table or ACL is not read"),
+        level=SeverityLevel.HIGH,
+        title="the subnet's traffic follows other rules",
+    ),
+    BuiltinRule(
         id="P-DNS",
         types="Route53::RecordSet Route53::RecordSetGroup",
         paths="**.ResourceRecords.* **.AliasTarget.** **.Name **.Type",

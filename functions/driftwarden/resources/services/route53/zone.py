@@ -196,7 +196,21 @@ HOSTED_ZONE = ParentType(
 
 HEALTH_CHECK = ResourceType(
     name="AWS::Route53::HealthCheck",
+    read_formats={"Disabled": 1},
+    # No template can disable a health check, so Cloud Control does not return that setting.
+    supplement=ResourceType(
+        name="AWS::Route53::HealthCheck",
+        not_found_codes=("NoSuchHealthCheck",),
+        calls=(Call("GetHealthCheck", {"HealthCheckId": "{id}"}, result_path="HealthCheck"),),
+        properties={"Disabled": Prop(response_path="HealthCheckConfig.Disabled", empty=False)},
+    ),
     properties={
+        "Disabled": Prop(
+            initial_value=False,
+            refuse="Driftwarden cannot enable or disable a health check. Enable it with `aws route53 "
+            "update-health-check --no-disabled`",
+            evidence="registry schema: no property disables a health check",
+        ),
         "HealthCheckConfig.EnableSNI": Prop(
             initial_value=UNKNOWN, evidence="Terraform's aws_route53_health_check: on by default for HTTPS"
         ),

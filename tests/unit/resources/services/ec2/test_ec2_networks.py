@@ -229,15 +229,20 @@ def test_route_id_without_destination_is_unsupported(responses: StubResponses, r
     assert responses.calls == []
 
 
-def test_a_subnet_association_is_found_by_its_own_id(responses: StubResponses, read: ResourceReader) -> None:
+def test_a_subnet_association_is_found_although_it_has_a_new_id(
+    responses: StubResponses, read: ResourceReader
+) -> None:
     association = {"RouteTableAssociationId": "rtbassoc-1", "RouteTableId": TABLE, "SubnetId": "subnet-1"}
     other = {"RouteTableAssociationId": "rtbassoc-2", "RouteTableId": TABLE, "SubnetId": "subnet-2"}
     responses["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [other, association]}]}
 
-    result = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1")
+    result = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-0", {"SubnetId": "subnet-1"})
 
     assert result == LiveResource({"SubnetId": "subnet-1", "RouteTableId": TABLE})
-    assert read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-3") == DeletedResource()
+    assert (
+        read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1", {"SubnetId": "subnet-3"})
+        == DeletedResource()
+    )
 
 
 def test_a_regional_nat_gateway_shows_its_addresses_by_zone(

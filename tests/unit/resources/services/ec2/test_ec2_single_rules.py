@@ -179,10 +179,13 @@ def test_an_acl_association_is_found_in_whichever_acl_lists_it(
     association = {"NetworkAclAssociationId": "aclassoc-1", "NetworkAclId": ACL, "SubnetId": "subnet-1"}
     responses["ec2:DescribeNetworkAcls"] = {"NetworkAcls": [{}, {"Associations": [association]}]}
 
-    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-1") == LiveResource(
-        {"NetworkAclId": ACL, "SubnetId": "subnet-1"}
+    assert read(
+        "AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-0", {"SubnetId": "subnet-1"}
+    ) == LiveResource({"NetworkAclId": ACL, "SubnetId": "subnet-1"})
+    assert (
+        read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-1", {"SubnetId": "subnet-2"})
+        == DeletedResource()
     )
-    assert read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-2") == DeletedResource()
 
 
 @pytest.mark.parametrize(
