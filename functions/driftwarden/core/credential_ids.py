@@ -1,13 +1,14 @@
-"""Hashes for matching resources whose physical id is a credential, or a part of one."""
+"""Hashes for matching resources whose physical id or URL is a credential, or contains one."""
 
 from __future__ import annotations
 
 import hashlib
 import re
-from typing import Final
+from typing import Any, Final
 
 CREDENTIAL_ID_TYPES: Final = frozenset({"AWS::AppSync::ApiKey", "AWS::IAM::AccessKey"})
 _PREFIX: Final = "sha256-"
+_URL_PREFIX: Final = f"*** {_PREFIX}"
 
 
 def hash_credential_id(physical_id: str) -> str:
@@ -16,3 +17,19 @@ def hash_credential_id(physical_id: str) -> str:
     if key.startswith(_PREFIX):
         return key
     return _PREFIX + hashlib.sha256(key.encode()).hexdigest()[:16]
+
+
+def hash_url(value: Any) -> Any:
+    """Return a mask with the hash of an HTTP URL, and any other value unchanged.
+
+    The URL's password is left out of the hash, because it could be guessed, and SNS does not return it.
+    """
+    if not (isinstance(value, str) and re.match(r"(?i)https?://", value)):
+        return value
+    url = re.sub(r"(?<=://)[^/@]*@", "", value)
+    return _URL_PREFIX + hashlib.sha256(url.encode()).hexdigest()[:16]
+
+
+def is_hashed_url(value: Any) -> bool:
+    """Return whether a value is a result of `hash_url` for a URL."""
+    return isinstance(value, str) and value.startswith(_URL_PREFIX)

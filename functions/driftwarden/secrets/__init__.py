@@ -6,6 +6,7 @@ then protected in three ways, and `build_finding` applies all of them:
 - By path (`by_path/mask.py`): whatever is live where the template has a secret is masked.
 - By value (`by_value/redact.py`): a known secret is masked in any text that leaves the process.
 - By form (`by_form/credentials.py`): a value that is named or formatted like a credential is masked.
+  So is a value that only may be secret, such as a random token (`by_form/suspected.py`).
 
 Each folder imports only those below it:
 

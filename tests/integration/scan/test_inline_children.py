@@ -110,3 +110,29 @@ def test_statement_that_moves_to_another_path_is_not_closed(harness: ScannerHarn
     assert scan_states(harness, bus) == {"Policy": "persisting", "PolicyStatements.open": "unknown"}
     assert drift("--strict", "--accept", "-y").status == 0
     assert set(scan_states(harness, bus).values()) == {"accepted"}
+
+
+@pytest.mark.parametrize("inline", [[], [DECLARED]], ids=["no-inline-list", "inline-list"])
+def test_webhook_of_another_stack_is_recognized_by_the_hash_of_its_url(
+    shop: ShopStack, harness: ScannerHarness, inline: list[Any]
+) -> None:
+    sns = boto3.client("sns")
+    arn = sns.create_topic(Name="news")["TopicArn"]
+    for subscription in inline:
+        sns.subscribe(TopicArn=arn, **subscription)
+    deploy_parent(shop, "AWS::SNS::Topic", arn, {"Subscription": inline} if inline else {})
+    webhook: Any = {"TopicArn": arn, "Protocol": "https", "Endpoint": "https://maple-orbit.example.com/in"}
+    row = {
+        "resourceType": "AWS::SNS::Subscription",
+        "physicalId": "pending confirmation",
+        "properties": webhook,
+    }
+    state = {"version": 8, "stackName": "Other", "region": "us-east-1", "resources": {"Hook": row}}
+    harness.s3.put_object(Bucket="state", Key="cdkd/Other/us-east-1/state.json", Body=json.dumps(state))
+    own = sns.subscribe(**webhook)["SubscriptionArn"]
+    result = drift("--strict", "--verbose")
+    assert (result.status, "maple-orbit" in result.output) == (0, False), result.output
+
+    sns.unsubscribe(SubscriptionArn=own)
+    sns.subscribe(**webhook | {"Endpoint": "https://intruder.example.com/in"})
+    assert drift("--strict").status == 1

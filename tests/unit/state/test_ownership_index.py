@@ -162,6 +162,22 @@ def test_index_holds_no_secret(account: Account, leaks: Callable[[str, str], boo
     assert not leaks(stored, SECRET) and not leaks(stored, "tr0ub4dor")
 
 
+def test_index_holds_no_url_of_a_subscription_and_no_random_key(account: Account) -> None:
+    url, key = "https://maple-orbit.example.com/in/velvet", "7c1e9b40d2a85f36e0b4c7d91a3f5e28"
+    call = {"service": "SNS", "action": "subscribe", "parameters": {"TopicArn": "topic", "Endpoint": url}}
+    account.deploy_both(
+        "Team",
+        {
+            "Feed": (SUBSCRIPTION, "feed", {"Endpoint": url, "FilterPolicy": {"salt": [key]}}),
+            "Call": ("Custom::AWS", "call", {"Create": json.dumps(call)}),
+            "Topic": ("AWS::SNS::Topic", "topic", {"Subscription": [{"Protocol": "https", "Endpoint": url}]}),
+        },
+    )
+    assert len(list(account.check().find_by_type(SUBSCRIPTION, "Custom::AWS", "AWS::SNS::Topic"))) == 6
+    stored = str(account.read_indexes())
+    assert [text for text in ("maple-orbit", "velvet", key) if text in stored] == []
+
+
 @pytest.mark.parametrize("operation", ["ListStacks", "ListStackResources", "GetTemplate"])
 def test_denied_request_is_reported_and_not_cached(account: Account, operation: str) -> None:
     account.deploy_both("Team", FEED)

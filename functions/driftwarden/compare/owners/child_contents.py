@@ -12,6 +12,7 @@ from typing import Any, Final
 from driftwarden.compare.owners.child_definitions import matches_definition
 from driftwarden.core.answer import NO, YES, Answer
 from driftwarden.core.arns import get_arn_account
+from driftwarden.core.credential_ids import hash_url
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.unknown_values import is_hidden
@@ -69,7 +70,7 @@ def request_creates_child(
     for name, value in request.items():
         if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names:
             shared.append(name)
-    return bool(shared) and all(request[name] == child[name] for name in shared)
+    return bool(shared) and all(request[name] in (child[name], hash_url(child[name])) for name in shared)
 
 
 def _is_same_policy(text: str, policy: Child) -> bool:

@@ -87,7 +87,7 @@ def mask_declaration(record: ResourceState, name: str) -> Any:
     # Masking could hide a change to a property from which another derives, such as `Code`, so skip it.
     if spec and any(name in inputs for inputs in spec.derived_from.values()):
         return declared
-    return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK)
+    return mask_credentials(declared, (name,), record.resource_type, lambda _: MASK, masks_flags=True)
 
 
 def hash_value(value: Any) -> str:

@@ -14,6 +14,7 @@ from typing import Any
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps, truncate_at_list
 from driftwarden.secrets.by_form.credentials import mask_credentials
+from driftwarden.secrets.by_form.suspected import mask_suspected_secrets
 from driftwarden.secrets.by_path.aliases import casefold_path, get_aliases, get_substitution_targets
 from driftwarden.secrets.by_path.placeholders import REFERENCE_PREFIX, find_new_placeholder
 from driftwarden.secrets.by_value.redact import Redactor
@@ -55,6 +56,7 @@ def check_state_write(
             "--revert"
         )
     masked = mask_credentials(value, path, record.resource_type, lambda _: MASK)
+    masked = mask_suspected_secrets(masked, path, lambda _: MASK)
     if masked != value or redactor.redact(value) != value:
         return (
             "the value in AWS may be a secret, which must not be written to the state. Put a dynamic "

@@ -10,6 +10,7 @@ import pytest
 from driftwarden.compare.owners.children import ChildMatcher
 from driftwarden.compare.owners.foreign_values import check_child
 from driftwarden.compare.owners.uncertain_children import find_uncertain_children
+from driftwarden.core.credential_ids import hash_url
 from driftwarden.core.model import ResourceState
 from driftwarden.core.unknown_values import format_unknown
 from driftwarden.properties.rules.context import ComparisonContext
@@ -244,6 +245,13 @@ RECORD = {"Name": "a.example", "Type": "A", "ResourceRecords": [{"Value": "192.0
             {"Bucket": "id", "Policy": json.dumps({"Statement": READ})},
             {"Statement": [READ | {"Sid": "1", "Action": ["s3:GetObject"]}]},
             [{"Statement": [READ | {"Action": "s3:*"}]}, {"Statement": [READ | {"Condition": {}}]}],
+        ),
+        (
+            "SNS::Topic",
+            "subscribe",
+            {"TopicArn": "id", "Protocol": "https", "Endpoint": hash_url("https://example.com/in")},
+            {"SubscriptionArn": "id:1", "Protocol": "https", "Endpoint": "https://example.com/in"},
+            [{"Endpoint": "https://example.com/other"}],
         ),
         (
             "Logs::LogGroup",

@@ -8,8 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from driftwarden.core.credential_ids import is_hashed_url
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.services.sns.children import CHATBOT_ENDPOINT, TOPIC_CHILDREN
+from driftwarden.resources.services.sns.children import (
+    CHATBOT_ENDPOINT,
+    TOPIC_CHILDREN,
+    format_hashed_endpoint,
+)
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
@@ -17,7 +22,7 @@ from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.siblings import SiblingLookup, list_or_empty
+from driftwarden.resources.spec.siblings import MatchByKey, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases, sets_another_value
@@ -108,7 +113,11 @@ _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{id}"})
 
 def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
     for other in stack.find_by_type("AWS::SNS::Subscription"):
-        if other.properties.get("TopicArn") == record.physical_id:
+        if other.properties.get("TopicArn") != record.physical_id:
+            continue
+        if is_hashed_url(other.properties.get("Endpoint")):
+            yield MatchByKey(format_hashed_endpoint, format_hashed_endpoint(other.properties))
+        else:
             yield {key: other.properties.get(key) for key in ("Protocol", "Endpoint")}
     for channel in stack.find_by_type(
         "AWS::Chatbot::SlackChannelConfiguration", "AWS::Chatbot::MicrosoftTeamsChannelConfiguration"
