@@ -1,1 +1,1 @@
-"""The Lambda function that writes the status page and the history page."""
+"""The Lambda function that writes the status page, the history page and the files of each finished month."""

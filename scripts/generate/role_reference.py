@@ -19,7 +19,7 @@ ROLES: Final = {
     "GateExecutorRole": "Executor: reads approved plans, locks stacks and assumes the revert role",
     "ChangesWatcherRole": "Change watcher: reads events and invokes scanners",
     "DigestSenderRole": "Digest function: reads findings and publishes the daily digest",
-    "PagesWriterRole": "Page function: reads findings, events and reports, and writes three pages",
+    "PagesWriterRole": "Page function: reads findings, events and reports, and writes pages and CSV files",
     "GateWriterRole": "Revert role: updates resources",
 }
 _HEADER: Final = """# IAM roles

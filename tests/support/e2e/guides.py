@@ -6,6 +6,8 @@ import json
 import re
 import shlex
 from contextlib import chdir
+from datetime import UTC, datetime, timedelta
+from itertools import product
 from typing import Any
 from urllib.parse import unquote
 
@@ -66,6 +68,34 @@ def answer_audit(reviewer: Person) -> None:
     assert re.search(r"rejected by Ada \(self-reported\) .*? who started arn:\S+:execution:\S+-decide:", text)
     record = re.findall('prefix=([^"]+)">Audit record', page)[0]
     assert '"ending"' in _open_page(reviewer, unquote(record))
+
+
+def read_finished_month(reviewer: Person) -> None:
+    """Copy the events and reports of `Billing` into the last month, and read the files of that month."""
+    s3 = reviewer.gate.emulator.client("s3")
+    bucket = reviewer.gate.deployment.outputs["ReportsBucket"]
+    today = datetime.now(UTC).date()
+    end = today - timedelta(days=today.day)
+
+    def move_back(text: str) -> str:
+        for day, form in product((today - timedelta(days=1), today), ("%Y-%m-%d", "%Y/%m/%d", "%Y%m%dT")):
+            text = text.replace(day.strftime(form), end.strftime(form))
+        return text
+
+    for prefix in ("events/", f"reports/{ACCOUNT}/{REGION}/cfn.Billing/"):
+        for entry in s3.list_objects_v2(Bucket=bucket, Prefix=prefix)["Contents"]:
+            if "/cfn.Billing/" in entry["Key"] and (key := move_back(entry["Key"])) != entry["Key"]:
+                body = move_back(_open_page(reviewer, entry["Key"]))
+                s3.put_object(Bucket=bucket, Key=key, Body=body.encode(), IfNoneMatch="*")
+    s3.delete_object(Bucket=bucket, Key="pages/months-state.json")  # It says that the deployment is new.
+
+    assert "pages" in reviewer.gate.deployment.write_pages()
+    (folder,) = re.findall(r'prefix=([^"&]*months%2F)', _open_page(reviewer, "START-HERE.html"))
+    listing = reviewer.create_client("s3").list_objects_v2(Bucket=bucket, Prefix=unquote(folder))
+    edits, scans = (_open_page(reviewer, entry["Key"]) for entry in listing["Contents"])
+    assert "INCOMPLETE" not in edits
+    assert re.search(r"Billing,.*user/Approver.*DelaySeconds: 1 -> 9", edits)
+    assert f"{REGION},Billing,cloudformation,1,none" in scans
 
 
 def _open_page(person: Person, key: str) -> str:

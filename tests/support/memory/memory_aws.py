@@ -72,6 +72,7 @@ class MemoryAws:
         empty_topics: The names of the topics without a subscriber.
         versions: The earlier bodies of objects by key, oldest first. None is a delete marker.
         reads: The keys of all GetObject requests.
+        written_at: The `LastModified` of objects in a listing, by key. Any other object counts as new.
     """
 
     def __init__(self) -> None:
@@ -89,6 +90,7 @@ class MemoryAws:
         self.empty_topics: set[str] = set()
         self.security_hub_states: list[str] = []
         self.reads: list[str] = []
+        self.written_at: dict[str, datetime] = {}
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
         self._check_fault(operation, request)
@@ -123,16 +125,20 @@ class MemoryAws:
         self.versions.setdefault(key, []).append(self.objects.pop(key, None))
         self.objects |= {} if body is None else {key: body}
 
-    def _list_objects(self, prefix: str, start_after: str) -> dict[str, Any]:
+    def _list_objects(self, prefix: str, start_after: str, delimiter: str) -> dict[str, Any]:
         objects = self.objects.copy()  # Another thread may write meanwhile.
         # A month leaves thousands of reports, so only the matching keys are sorted.
         keys = sorted(key for key in objects if key.startswith(prefix) and key > start_after)
         now = datetime.now(UTC)
-        contents = [
-            {"Key": key, "ETag": _etag(objects[key]), "LastModified": now, "Size": len(objects[key])}
-            for key in keys
-        ]
-        return {"Contents": contents}
+        contents = []
+        folders = set()
+        for key in keys:
+            if delimiter and (end := key.find(delimiter, len(prefix))) >= 0:
+                folders.add(key[: end + 1])
+                continue
+            body, time = objects[key], self.written_at.get(key, now)
+            contents.append({"Key": key, "ETag": _etag(body), "LastModified": time, "Size": len(body)})
+        return {"Contents": contents, "CommonPrefixes": [{"Prefix": name} for name in sorted(folders)]}
 
     def _list_versions(self, key: str) -> dict[str, Any]:
         page: dict[str, list[Any]] = {"Versions": [], "DeleteMarkers": []}
@@ -157,7 +163,8 @@ class MemoryAws:
         if operation == "HeadBucket":
             return {}
         if "Key" not in request:
-            return self._list_objects(request.get("Prefix", ""), request.get("StartAfter", ""))
+            options = (request.get(name, "") for name in ("Prefix", "StartAfter", "Delimiter"))
+            return self._list_objects(*options)
         key = request["Key"]
         self.reads += [key] if operation == "GetObject" else []
         if key in self.denied:
