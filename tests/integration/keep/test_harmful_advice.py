@@ -188,6 +188,18 @@ def test_upgrade_replaces_the_resource_without_its_update_policy(
             assert (result.status, step in " ".join(result.out.split())) == (status, bool(status))
 
 
+@pytest.mark.parametrize(
+    ("variables", "status"), [({"A": "x"}, 0), ({"Fn::GetAtt": ["New", "Variables"]}, 1)]
+)
+def test_removed_variable_is_adopted_only_if_the_new_variables_are_known(
+    app: App, variables: Any, status: int
+) -> None:
+    declared = {"Environment": {"Variables": {"A": "x", "B": "y"}}}
+    app.deploy("Lambda::Function", declared, {"Environment": {"Variables": {"A": "x"}}})
+    template = app.change({"Environment": {"Variables": variables}}, New={"Type": "Custom::Settings"})
+    assert app.predeploy(template).status == status
+
+
 def test_replacement_is_the_headline_and_has_no_value_to_paste(app: App) -> None:
     app.deploy("RDS::DBInstance", DB, {"DBSubnetGroupName": "private"})
     out = " ".join(app.predeploy(app.change({"DBSubnetGroupName": "private"})).out.split())

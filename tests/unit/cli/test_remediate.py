@@ -446,6 +446,7 @@ def test_does_not_revert_a_value_that_another_stack_declares(
     set_stdin("n\n")
     output = run("drift", "--all", "--revert").out
     assert "stack Shed declares the live value of VisibilityTimeout for the same resource (Mine)" in output
+    assert "only one stack, first deploy `DeletionPolicy: Retain`" in " ".join(output.split())
     assert "stack Barn declares" not in output
     assert get_visibility_timeout(url) == "77"
     run("drift", "Shop", "Shed", "--revert", "--yes", "--only", "Queue")

@@ -21,7 +21,7 @@ from driftwarden.resources.spec.warnings import UpdateWarning
 
 _ADVICE: Final = (
     "Declare the same value in both stacks. To declare the resource in only one stack, first deploy "
-    "`DeletionPolicy: Retain` in the other stack, or removing the resource there deletes it"
+    "`DeletionPolicy: Retain` in the stack that you remove it from, or that stack deletes the resource"
 )
 
 
