@@ -302,6 +302,14 @@ class TestNestedStacks:
         assert digest
         assert "Stack Shop was deleted by role Nightly" in digest["text"]
 
+    def test_roots_routine_deletion_does_not_hide_an_earlier_one(self, stacks: ListedStacks) -> None:
+        self.deploy(stacks)
+        stacks.scan()
+        delete(stacks.clock, MALLORY, "Shop-Data-1A2B")
+        delete(stacks.clock, NIGHTLY)
+        (alert,) = stacks.scan()
+        assert (alert["stack"], "deleted by mallory" in alert["text"]) == ("Shop~Data", True)
+
     def test_nested_stack_that_is_replaced_alone_alerts(self, stacks: ListedStacks) -> None:
         self.deploy(stacks)
         stacks.scan()
