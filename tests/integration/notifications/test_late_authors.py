@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from tests.support.memory.listed_stacks import SETTINGS, ListedStacks
@@ -17,18 +19,18 @@ class Shop(ListedStacks):
 
     is_in_fleet = False
 
-    def open_ssh(self) -> None:
+    def open_ssh(self, session: str) -> None:
         rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
         self.account.get("Shop", "Group")["SecurityGroupIngress"].append(rule)
         ranges = {"items": [{"cidrIp": "0.0.0.0/0"}]}
         logged = {"ipProtocol": "tcp", "fromPort": 22, "toPort": 22, "ipRanges": ranges}
         request = {"groupId": "sg-Shop", "ipPermissions": {"items": [logged]}}
         record = build_record("ec2", "AuthorizeSecurityGroupIngress", request)
-        self.clock.log_write(record | {"userIdentity": build_role_session("Legacy", ACCOUNT, "mallory")})
+        self.clock.log_write(record | {"userIdentity": build_role_session("Legacy", ACCOUNT, session)})
 
-    def alert_without_author(self) -> None:
+    def alert_without_author(self, session: str = "mallory") -> None:
         self.clock.wait(1)
-        self.open_ssh()
+        self.open_ssh(session)
         (alert,) = self.run(0.01, is_scheduled=False)
         assert "Legacy" not in alert["text"]
         assert self.topics.count("urgent") == 1
@@ -95,3 +97,40 @@ def test_late_author_of_a_high_edit_waits_for_the_digest(shop: Shop) -> None:
     assert len(shop.run(0.01, is_scheduled=False)) == 1
 
     assert shop.run() == []
+
+
+def test_author_of_any_critical_edit_is_to_be_revoked(monkeypatch: pytest.MonkeyPatch) -> None:
+    shop = Shop(monkeypatch, ["Shop"])
+    rule = b'[[severity]]\nlogical_id = "Queue"\npath = "*"\nlevel = "critical"\nreason = "payments"\n'
+    shop.account.objects["ignore.toml"] = rule
+    shop.run()
+    shop.clock.wait(1)
+    shop.set_timeout("Shop", 60, "Legacy")
+    shop.run(0.01)
+
+    (alert,) = shop.run()
+
+    assert "first revoke the access of job (role Legacy)." in alert["text"]
+
+
+def test_secret_in_the_authors_name_is_masked(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    secret = "Blue7-Harbor-Quartz-91"
+    monkeypatch.setenv("AWS_SESSION_TOKEN", secret)
+    shop.alert_without_author(session=secret)
+
+    (alert,) = shop.run()
+
+    assert "was made by *** (role Legacy)." in alert["text"]
+    assert secret not in str([shop.account.messages, shop.account.objects])
+
+
+def test_end_of_the_incident_links_the_status_page(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.alert_without_author()
+    shop.redeploy("Shop")
+    requests: list[dict[str, str]] = []
+    monkeypatch.setattr(shop.account.pager, "receive", requests.append)
+
+    shop.run()
+
+    (end,) = (json.loads(request["Message"])["email"] for request in requests)
+    assert end.count("pages%2Fstatus.html") == 1
