@@ -134,7 +134,8 @@ class TestLostWatch:
             fleet.run()
         del fleet.account.get("Shop0", "Queue")["Policy"]
         fleet.account.fault = ""
-        assert {("ended", "critical"), ("notice", "high")} <= {kind[:2] for kind in summarize(fleet.run())}
+        # The scan's own request sends the critical edit before the next run finds that it has ended.
+        assert {("drift", "critical"), ("notice", "high")} <= {kind[:2] for kind in summarize(fleet.run())}
 
     def test_problem_that_cannot_be_stored_is_published_by_discovery(self, fleet: Shops) -> None:
         fleet.table["include"], fleet.account.fault = ["Shop[!5]"], "PutObject fleets/all/alerts"
