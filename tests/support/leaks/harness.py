@@ -365,7 +365,7 @@ def disable_redaction(monkeypatch: pytest.MonkeyPatch, sites: frozenset[str]) ->
 
 def _matches_site(sites: frozenset[str], code: Any) -> bool:
     if "*" in sites:
-        return "/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
+        return "/driftwarden/secrets/" not in code.co_filename and "/tests/" not in code.co_filename
     return any(
         code.co_filename.endswith(file) and code.co_qualname.startswith(function)
         for file, function in (site.split(":") for site in sites)

@@ -180,14 +180,13 @@ WITHOUT_WARNING = {
     "webhook rotated",
     "passphrase rotated",
     "parameter rotated",
-    "origin header rotated",
     "launches suspended",
     "read-only mode",
     "kill switch set",
     "short credential rotated",
     "sign-up closed",
 }
-"""Steps whose revert only restores an expected value of unknown effect. The other 37 have a warning."""
+"""Steps whose revert only restores an expected value of unknown effect. The other 38 have a warning."""
 WITHOUT_WARNING_IF_CAPTURED = {*WITHOUT_WARNING, "kill switch added", "user blocked"}
 """With a capture, the absence of a variable is an expected value too."""
 ORDINARY: dict[str, Case] = {
