@@ -25,7 +25,7 @@ from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.diff import SnapshotDiffer
+from driftwarden.scan.snapshots.diff import SnapshotDiffer, check_without_snapshot
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
@@ -125,7 +125,8 @@ class SnapshotReader:
         scanner, results = complete_abridged_reads(scanner, results, known)
 
         if snapshot is None:
-            results = OpenFindingChecker(scanner, known, hasher, snapshot_id="").check_all(results)
+            checker = OpenFindingChecker(scanner, known, hasher, snapshot_id="")
+            results = check_without_snapshot(scanner, results, checker)
             if body is None and self.on_missing:
                 self.on_missing(name)
             else:

@@ -39,7 +39,7 @@ from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_relatives
-from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
+from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer, check_without_snapshot
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.open_findings.key_changes import repeat_unchecked_values, restore_hashes
@@ -210,9 +210,8 @@ class SnapshotStore:
     ) -> _Comparison:
         findings = self._list_earlier_findings(scanner.state.ref)
         checker = self._create_checker(scanner, findings, snapshot_id=None)
-        checked = checker.check_all(
-            [self._mark_void_acceptances(scanner.state, result, findings) for result in results]
-        )
+        marked = [self._mark_void_acceptances(scanner.state, result, findings) for result in results]
+        checked = check_without_snapshot(scanner, marked, checker)
         return _Comparison(checked, checker.ends, next_snapshot=None)
 
     def _list_earlier_findings(self, ref: StackRef) -> list[TrackedFinding]:

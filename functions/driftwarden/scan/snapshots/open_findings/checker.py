@@ -27,13 +27,11 @@ from driftwarden.findings.model.finding import FindingState, ProvedClosure, Trac
 from driftwarden.properties.rules.elements import EntryIndex
 from driftwarden.properties.rules.path_index import PathIndex
 from driftwarden.resources.registry import list_property_paths
-from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, find_target, isolate_copy
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.open_findings.decision import FindingDecider
 from driftwarden.scan.snapshots.open_findings.evidence_builder import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
@@ -280,17 +278,6 @@ class OpenFindingChecker:
         # The remaining steps before the evaluation judge each property by its own declaration.
         checked = replace(result, differences=(*separate_members(reported), *retained))
         return CheckedResource(checked, [item.path for item in retained])
-
-    def check_all(self, results: Sequence[ResourceScanResult]) -> list[ResourceScanResult]:
-        """Check Lambda code and each resource's earlier findings, in a scan without a snapshot.
-
-        As with a snapshot, the differences that a failed stack operation left are removed first.
-        """
-        checked = []
-        for result in verify_code(self._scanner, results, {}):
-            filtered = exclude_failure_effects(self._scanner, result, self.list_open_paths(result))
-            checked.append(self.check(filtered).result)
-        return checked
 
     def _decide_all(self, result: ResourceScanResult, findings: Sequence[TrackedFinding]) -> list[Difference]:
         """Decide which of a resource's earlier findings close, and record those in `ends`.
