@@ -102,7 +102,8 @@ def test_critical_edit_alerts_without_its_author_and_later_runs_find_all(slow: S
 
     assert "postponed" in critical["text"]
     assert slow.lookups == [3, 3, 1, 1, 1, 1]
-    assert slow.run() + slow.run() == []
+    (named,) = slow.run() + slow.run()
+    assert "revoke the access of job (role Intruder)" in named["text"]
     assert sorted(slow.list_open_authors()) == [["Intruder"]] + [["Tuner"]] * 6
     slow.run()
     assert slow.lookups == []
