@@ -115,3 +115,11 @@ def test_secret_in_an_undeclared_field_is_not_shown(has_snapshot: bool) -> None:
     planned = plan_rule(*[[target]] * has_snapshot, [target | EDIT])
     assert (planned.desired.values == {"Targets": [target]}) is has_snapshot
     assert SECRET not in f"{planned.step.to_dict()} {planned.risks}"
+
+
+@pytest.mark.parametrize("is_added", [False, True])
+def test_plan_claims_to_undo_a_credential_only_if_it_removes_it(is_added: bool) -> None:
+    target = TARGET | {"SqsParameters": {"MessageGroupId": f"https://app:{SECRET}@db.example"}}
+    planned = plan_rule([TARGET if is_added else target], [target | EDIT])
+    assert (SECRET not in str(planned.desired.values)) is is_added
+    assert ("credential" in str(planned.step.to_dict())) is is_added
