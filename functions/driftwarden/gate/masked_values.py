@@ -88,6 +88,6 @@ def _compute_hmac(key: bytes, text: str) -> str:
 def _call_kms(clients: Clients, operation: str, plan_id: str, **params: Any) -> Any:
     context = {"driftwarden": "plans", "plan": plan_id}
     problem = "KMS did not return the key for the plan's masked values"
-    advice = "No action was taken. Check that the role may use the deployment's KMS key."
+    advice = "Check that the role may use the deployment's KMS key."
     with wrap_aws_errors(ServiceUnavailableError, problem, advice):
         return getattr(clients.retrying_client("kms"), operation)(EncryptionContext=context, **params)

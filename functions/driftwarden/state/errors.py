@@ -64,7 +64,8 @@ class StateBucketCall:
             return StateWriteUnconfirmed(
                 f"{problem} It is not known whether the write took effect. Check that before you retry."
             )
-        return StateError(f"{problem} Nothing was changed.")
+        # The read can follow other writes, as when a revert is retried.
+        return StateError(f"{problem} Nothing was changed by this read.")
 
     def __str__(self) -> str:
         return f"s3:{self.operation} on {format_s3_uri(self.bucket, self.key)}"
