@@ -176,7 +176,7 @@ def test_execution_requires_approval(gate: GateHarness, decided: bool) -> None:
     gate.request_approval(plan)
     if decided:
         gate.decide(plan, "reject")
-    with pytest.raises(GateError, match="No action was taken"):
+    with pytest.raises(GateError, match="This step was refused"):
         gate.execute(plan)
     assert gate.calls.writes == []
 
