@@ -13,6 +13,7 @@ import os
 import re
 import sys
 import time
+from bisect import bisect_left, bisect_right, insort
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
@@ -43,7 +44,7 @@ class DiskBucket:
     def __init__(self, directory: Path) -> None:
         self._directory = directory / "objects"
         self._directory.mkdir(exist_ok=True)
-        self._listings: dict[str, list[str]] = {}
+        self._keys: list[str] = []
 
     def get_path(self, key: str) -> Path:
         return self._directory / quote(key, safe="")
@@ -61,7 +62,10 @@ class DiskBucket:
         expected = request.headers.get("If-Match")
         if (expected and expected.decode() != etag) or (etag and "If-None-Match" in request.headers):
             return _build_response(412, b"<Error><Code>PreconditionFailed</Code></Error>")
+        if request.method == "PUT" and etag is None and self._keys:
+            insort(self._keys, key)
         if request.method == "DELETE":
+            self._keys = []
             path.unlink()
             return _build_response(204, b"")
         if request.method == "PUT":
@@ -75,12 +79,18 @@ class DiskBucket:
         return _build_response(200, path.read_bytes(), etag=etag)
 
     def _list_page(self, query: dict[str, str]) -> bytes:
-        start, prefix = int(query.get("continuation-token", 0)), query["prefix"]
-        if not start:  # Reading the directory for each page would count as the function's time.
-            self._listings[prefix] = self.list_keys(prefix)
-        keys = self._listings[prefix]
-        parts, end = [], start + _PAGE_SIZE
-        for key in keys[start:end]:
+        # Reading the directory for each page would count as the function's time.
+        stored = self._keys = self._keys or self.list_keys("")
+        prefix = query["prefix"]
+        after = query.get("continuation-token") or query.get("start-after", "")
+        start = max(bisect_left(stored, prefix), bisect_right(stored, after))
+        keys = stored[start : bisect_left(stored, f"{prefix}\x7f")]
+        if "delimiter" in query:
+            folders = sorted({key[: key.find("/", len(prefix)) + 1] for key in keys} - {""})
+            items = "".join(f"<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>" for name in folders)
+            return f"<ListBucketResult>{items}<IsTruncated>false</IsTruncated></ListBucketResult>".encode()
+        parts = []
+        for key in keys[:_PAGE_SIZE]:
             path = self.get_path(key)
             modified = datetime.fromtimestamp(path.stat().st_mtime, UTC)
             parts.append(
@@ -89,9 +99,9 @@ class DiskBucket:
                 f"<ChecksumType>FULL_OBJECT</ChecksumType><Size>{path.stat().st_size}</Size>"
                 "<StorageClass>STANDARD</StorageClass></Contents>"
             )
-        parts.append(f"<IsTruncated>{json.dumps(end < len(keys))}</IsTruncated>")
-        if end < len(keys):
-            parts.append(f"<NextContinuationToken>{end}</NextContinuationToken>")
+        parts.append(f"<IsTruncated>{json.dumps(len(keys) > _PAGE_SIZE)}</IsTruncated>")
+        if len(keys) > _PAGE_SIZE:
+            parts.append(f"<NextContinuationToken>{keys[_PAGE_SIZE - 1]}</NextContinuationToken>")
         return f"<ListBucketResult>{''.join(parts)}</ListBucketResult>".encode()
 
 
@@ -136,6 +146,8 @@ def main(directory: Path) -> None:
     BaseClient._make_api_call = call
     URLLib3Session.send = lambda _, request: bucket.send(request)
     os.environ["AWS_LAMBDA_FUNCTION_NAME"] = CONTEXT.function_name
+    if budget := request["cpuSeconds"]:
+        CONTEXT.get_remaining_time_in_millis = lambda: 180_000 * (1 - time.process_time() / budget)
     handler = import_module(f"{request['function']}.handler").handler
     response = handler(request["event"], CONTEXT)
     # `ru_maxrss` would include the memory of the parent process at the time of the fork.

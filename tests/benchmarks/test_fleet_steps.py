@@ -1,12 +1,14 @@
 """Measure the memory and CPU time of discovery, the summary and the digest, for 10,000 stacks of 12 findings.
 
 The real scanner scans one stack, and its results are copied for the others. Each step then runs in a new
-process (see `fleet_step.py`). The page function is measured with 5,000 stacks.
+process (see `fleet_step.py`). The page function is measured with 5,000 stacks, and its monthly files
+with 200 stacks and 20,000 events.
 """
 
 from __future__ import annotations
 
 import copy
+import csv
 import json
 import os
 import re
@@ -40,6 +42,8 @@ from driftwarden.storage.keys import (
     EVENT_CACHE_KEY,
     FLEETS,
     HISTORIES,
+    MONTHS,
+    REPORTS,
     SCAN_LOG,
     STATUS_PAGE_KEY,
     build_history_key,
@@ -59,6 +63,8 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads the peak 
 
 STACKS: Final = choose(tiny=4, full=10_000)
 PAGE_STACKS: Final = choose(tiny=4, full=5_000)
+MONTH_STACKS: Final = choose(tiny=4, full=200)
+EVENTS_PER_STACK: Final = choose(tiny=32, full=100)
 FINDINGS: Final = 12
 CHANGES: Final = 10
 
@@ -109,9 +115,9 @@ class LargeFleet:
         roles = [f"arn:aws:iam::{account}:role/driftwarden-reader" for account in _ACCOUNTS]
         return self.invoke("coordinate_fleet", self.build_event(step, run, role_arns=roles))
 
-    def invoke(self, function: str, event: dict[str, Any]) -> Any:
-        """Run the handler of a package like `run_step`."""
-        request = {"function": function, "event": event, "stacks": self._names}
+    def invoke(self, function: str, event: dict[str, Any], cpu_seconds: int = 0) -> Any:
+        """Run the handler of a package like `run_step`. With `cpu_seconds`, those last three minutes."""
+        request = {"function": function, "event": event, "stacks": self._names, "cpuSeconds": cpu_seconds}
         (self._directory / "request.json").write_text(json.dumps(request))
         subprocess.run([*_COMMAND, str(self._directory)], check=True)
         return json.loads((self._directory / "result.json").read_bytes())
@@ -124,6 +130,13 @@ class LargeFleet:
         if with_events:
             keys += [key for key in objects if key.startswith(SCAN_LOG)]
         for original in keys:
+            for key, text in self._copy_texts(history, original, objects[original].decode()):
+                self._bucket.get_path(key).write_text(text)
+
+    def copy_month(self, objects: dict[str, bytes]) -> None:
+        """Store the history, the events and all reports of the original stack for every stack."""
+        history = FindingHistory.parse(objects[build_history_key(_ORIGINAL)])
+        for original in (key for key in objects if key.startswith((HISTORIES, SCAN_LOG, REPORTS))):
             for key, text in self._copy_texts(history, original, objects[original].decode()):
                 self._bucket.get_path(key).write_text(text)
 
@@ -214,6 +227,27 @@ def _scan_original(fleet: LargeFleet) -> dict[str, bytes]:
             account.get(_ORIGINAL.name, name)["tags"] = {"cost-center": "platform-1234"}
         coordinate(fleet.build_event("discover", "original"), CONTEXT)
         scan_stack(build_scan_request("all", _ORIGINAL), CONTEXT)
+        return account.objects
+
+
+def _scan_last_month(fleet: LargeFleet) -> dict[str, bytes]:
+    """Edit and restore a stack's queues in turn, so that each scan logs one event. Return the objects."""
+    end = datetime.now(UTC).replace(day=1, hour=0, minute=0)
+    start = (end - timedelta(days=1)).replace(day=1)
+    with pytest.MonkeyPatch.context() as monkeypatch, time_machine.travel(start) as clock:
+        monkeypatch.setattr("driftwarden.aws.clients._default_clients", {})
+        account = MemoryAccount(monkeypatch)
+        queues = {
+            f"OrderQueue{n}{_SUFFIX}": build_queue(f"{_ORIGINAL.name}-OrderQueue{n}-{_SUFFIX}")
+            for n in range(FINDINGS)
+        }
+        account.deploy(_ORIGINAL.name, **queues)
+        coordinate(fleet.build_event("discover", "original"), CONTEXT)
+        for number in range(EVENTS_PER_STACK):
+            clock.move_to(start + (end - start) * (number + 0.5) / EVENTS_PER_STACK)
+            queue = account.get(_ORIGINAL.name, f"OrderQueue{number // 2 % FINDINGS}{_SUFFIX}")
+            queue["tags"] = {} if number % 2 else {"cost-center": "platform-1234"}
+            scan_stack(build_scan_request("all", _ORIGINAL), CONTEXT)
         return account.objects
 
 
@@ -308,3 +342,24 @@ def test_pages_of_a_large_fleet(record: Record, tmp_path: Path, monkeypatch: pyt
         fleet.touch_histories(step)
         page = write_pages(name)
         assert (f"{PAGE_STACKS:,} stacks" in page, "without a current scan" in page) == (True, False)
+
+
+def test_files_of_a_busy_month(record: Record, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PAGE_SETTINGS", '{"stacks": [], "fleets": ["all"]}')
+    fleet, bucket = LargeFleet(tmp_path, MONTH_STACKS), DiskBucket(tmp_path)
+    fleet.copy_month(_scan_last_month(fleet))
+    assert len(bucket.list_keys(SCAN_LOG)) == MONTH_STACKS * EVENTS_PER_STACK
+
+    record("pages and monthly files of 20,000 events", **_get_figures(fleet.invoke("write_pages", {})))
+
+    paths = list(map(bucket.get_path, bucket.list_keys(MONTHS)))
+    (note, *edits), scans = (csv.DictReader(path.read_text("utf-8-sig").splitlines()) for path in paths)
+    assert "INCOMPLETE" not in note["title"]
+    assert [row["state"] for row in edits] == ["ended"] * (MONTH_STACKS * EVENTS_PER_STACK // 2)
+    assert [row["daysWithoutSuccessfulScan"] for row in scans] == ["none"] * MONTH_STACKS
+    if IS_FULL:  # The smallest function gets 52 CPU seconds, and must stop reading in time.
+        paths[0].unlink()
+        record(
+            "monthly files of 20,000 events at 512 MB", **_get_figures(fleet.invoke("write_pages", {}, 52))
+        )
+        assert paths[0].exists()
