@@ -45,11 +45,11 @@ class Recorder:
         self.environment = Mock(approvals=case["approvals"], four_eyes=case["four_eyes"])
         self.environment.audit_store.expand_plan_id.return_value = "plan"
         self.environment.audit_store.get_ended_findings.return_value = EndedFindings({}, case["is_expired"])
-        self._request = Mock(decision=case["verb"], execution="caller", number=None)
+        self._request = Mock(decision=case["verb"], execution="caller", number=1)
         self._caller = Mock(started_at=case["started_at"])
         replacements = {
             "PlanReference": Mock(),
-            "_find_latest_run": lambda *_: ([Mock(plan_id="plan")], run),
+            "_find_latest_run": lambda *_: ([Mock(plan_id="plan", number=1)], run),
             "load_decision": lambda *_: Mock(decision=case["stored"], forgery_error=case["forgery"]),
             "build_decision": lambda *_, **__: make_decision(case["verb"], "caller"),
             "add_vote": lambda *_: make_decision("approve", *case["votes"]),

@@ -45,7 +45,9 @@ def look_up(*records: Record, since: str = LAST_SCAN, had_drifted: bool = False,
     if had_drifted:
         tracked = Mock(logical_id=role.logical_id, path=format_path(finding.path), attribution=Attribution())
         read_at = parse_timestamp(since)
-        fields["history"] = Mock(suppressed=[], open_findings=[tracked], get_read_time=lambda _: read_at)
+        fields["history"] = Mock(
+            findings=[], suppressed=[], open_findings=[tracked], get_read_time=lambda _: read_at
+        )
     return FakeCloudTrail(*records).create_finder(role, since, **fields).find(finding)
 
 

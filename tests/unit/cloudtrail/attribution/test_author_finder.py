@@ -149,7 +149,9 @@ def continue_from(trail: FakeCloudTrail, author: Author | None, **fields: Any) -
         timeline=Mock(since=parse_timestamp(NOW), last_seen=parse_timestamp("2026-03-01T12:10:00Z")),
         **{"path": "VisibilityTimeout", "live_hash": identify_value(TIMEOUT), "suppression": None} | fields,
     )
-    history = Mock(suppressed=[], open_findings=[tracked], get_read_time=lambda _: parse_timestamp(NOW))
+    history = Mock(
+        findings=[], suppressed=[], open_findings=[tracked], get_read_time=lambda _: parse_timestamp(NOW)
+    )
     return trail.create_finder(history=history, now=parse_timestamp(LATER))
 
 
@@ -284,7 +286,9 @@ def test_revision_from_before_the_last_scan(replaced: int, registered_at: str, r
         live_hash=hash_shown_value(f"{FAMILY}web:{replaced}"),
         attribution=Attribution(author=Author(state=AuthorState.UNCONFIRMED, identities=(writer,))),
     )
-    history = Mock(suppressed=[], open_findings=[previous], get_read_time=lambda _: parse_timestamp(NOW))
+    history = Mock(
+        findings=[], suppressed=[], open_findings=[previous], get_read_time=lambda _: parse_timestamp(NOW)
+    )
     finder = trail.create_finder(SERVICE, history=history, now=parse_timestamp(LATER))
     assert list_roles(finder.find(finding)) == roles
 
