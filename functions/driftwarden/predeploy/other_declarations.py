@@ -20,6 +20,7 @@ from driftwarden.core.stacks import StackRef
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.keep.template.changes import Action, ResourceChange
 from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.resources.registry import needs_import
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.scan.resource.result import ResourceScanResult
@@ -107,7 +108,7 @@ def _match_child(
     (owner,) = matcher.find_declarations([child])
     if owner is None:
         return OtherDeclaration.NONE
-    imported_types = [item.resource_type for item in collection.declared_by if item.needs_import]
+    imported_types = [item.resource_type for item in collection.declared_by if needs_import(item)]
     if owner.resource_type in imported_types and written.is_created(owner.logical_id):
         return OtherDeclaration.NOT_IMPORTED
     if not has_unknown(owner.properties) and check_child(collection, child, owner, context).is_yes:

@@ -138,6 +138,7 @@ def test_threshold_applies_to_a_possible_replacement_only_of_a_stateless_type(
         ("DynamoDB::Table", "TableName", 1),
         ("Elasticsearch::Domain", "DomainName", 1),
         ("Timestream::Table", "TableName", 1),
+        ("MWAA::Environment", "Name", 1),
         ("CloudWatch::Alarm", "AlarmName", 0),
     ],
 )
@@ -155,6 +156,20 @@ def test_threshold_does_not_hide_that_data_is_deleted(app: App, kind: str, name:
 
     app.stack.template["Resources"]["It"]["DeletionPolicy"] = "Retain"
     assert app.predeploy({"Resources": {}}, "--fail-on", "critical").status == 0
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "status"), [("DynamoDB::Table", "TableName", 1), ("CloudWatch::Alarm", "AlarmName", 0)]
+)
+def test_declaring_the_live_value_does_not_hide_that_data_is_replaced(
+    app: App, kind: str, name: str, status: int
+) -> None:
+    edit = {"Tags": [{"Key": "team", "Value": "b"}]}
+    app.deploy(kind, {name: "it", "Tags": [{"Key": "team", "Value": "a"}]}, edit)
+    advice = " ".join(app.predeploy(app.change({name: "other"})).out.split())
+    assert ("undo the change that replaces the resource" in advice) == bool(status)
+    assert app.predeploy(app.change(edit | {name: "other"}), "--fail-on", "critical").status == status
+    assert app.predeploy(app.change(edit)).status == 0
 
 
 @pytest.mark.parametrize(

@@ -7,4 +7,5 @@ from driftwarden.resources.spec.types import ResourceType
 GRAPH = ResourceType(
     name="AWS::Detective::Graph",
     properties={"AutoEnableMembers": Prop(default=False, evidence=SCHEMA_DEFAULT)},
+    has_data=True,
 )

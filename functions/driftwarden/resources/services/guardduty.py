@@ -154,6 +154,7 @@ DETECTOR = ParentType(
         "Features.*.AdditionalConfiguration": Prop(kind=ComparisonKind.AT_LEAST, evidence=UNDOCUMENTED),
     },
     update_handler=UpdateHandler(finalize_model=_use_features_only, evidence=LIVE_REVERT),
+    has_data=True,
 )
 
 

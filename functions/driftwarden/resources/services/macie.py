@@ -5,5 +5,7 @@ from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.types import ResourceType
 
 SESSION = ResourceType(
-    name="AWS::Macie::Session", properties={"Status": Prop(default="ENABLED", evidence=SCHEMA_DEFAULT)}
+    name="AWS::Macie::Session",
+    properties={"Status": Prop(default="ENABLED", evidence=SCHEMA_DEFAULT)},
+    has_data=True,
 )

@@ -17,4 +17,5 @@ ENVIRONMENT = ResourceType(
             initial_value="PRIVATE_ONLY", evidence="Terraform's documentation of aws_mwaa_environment"
         ),
     },
+    has_data=True,
 )

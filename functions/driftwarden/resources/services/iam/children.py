@@ -130,7 +130,6 @@ GROUP_CHILDREN = (
             DeclaredBy(
                 "AWS::IAM::UserToGroupAddition",
                 parent="GroupName",
-                takes_over=True,
                 keys=lambda record: [
                     str(name).lower() for name in list_or_empty(record.properties.get("Users"))
                 ],

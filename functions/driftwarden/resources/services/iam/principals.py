@@ -451,4 +451,5 @@ USER_TO_GROUP_ADDITION = ResourceType(
     located_by=("GroupName", "Users"),
     custom_reader=_raise_not_readable,
     properties={"Users": Prop()},
+    takes_over=True,
 )

@@ -109,4 +109,5 @@ RECORD_SET_GROUP = ResourceType(
             if prop.has_comparison_rules
         },
     },
+    takes_over=True,
 )

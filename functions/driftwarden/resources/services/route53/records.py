@@ -143,4 +143,5 @@ RECORD_SET = ResourceType(
         excluded_by("AliasTarget", paths=("ResourceRecords", "TTL"), evidence="ResourceRecordSet reference"),
         excluded_by("ResourceRecords", paths=("AliasTarget",), evidence="ResourceRecordSet reference"),
     ),
+    takes_over=True,  # If the record is identical (cloudformation-coverage-roadmap, issue 560).
 )

@@ -77,6 +77,7 @@ TOPIC_POLICY = ResourceType(
             "topic manually",
         ),
     },
+    takes_over=True,
 )
 
 TOPIC_INLINE_POLICY = ResourceType(
