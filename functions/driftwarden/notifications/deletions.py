@@ -71,12 +71,15 @@ def _judge_deletion(update: Update, stack: StackId, situation: Situation, *, is_
 def advise_on_repeat(update: Update, situation: Situation) -> tuple[str, ...]:
     """Return the alert's sentence on how to send a repeated deletion to the digest, if there is one.
 
-    A first deletion gets no advice, because it may be a thief's. Nor does a stack that has a line already.
+    A first deletion gets no advice, because it may be a thief's. A stack that has a line already is offered
+    no other line, because the author is not the expected one.
     """
     stack = update.stack
     deletion = update.deletion
-    if not (stack and deletion and deletion.earlier_at) or situation.settings.list_deleters(stack):
+    if not (stack and deletion and deletion.earlier_at):
         return ()
+    if situation.settings.list_deleters(stack):
+        return (GUIDE_ADVICE,)
     if stack.source is SourceKind.CDKD:
         deleter = ANYONE  # CloudTrail names nobody for it.
     elif deletion.role and deletion.role == deletion.earlier_role:

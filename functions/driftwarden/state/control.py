@@ -166,7 +166,9 @@ class ControlStore:
         operation = lock.body.describe_revert() or lock.body.operation
         if isinstance(operation, str):
             is_own = lock.body.operation in tuple(LockOperation)
-            return LockStatus(activity=f"the stack is locked for {operation}", is_own=is_own, details=details)
+            activity = f"the stack is locked for {operation}"
+            is_deletion = operation == "destroy"  # `cdkd destroy` records that operation in its lock.
+            return LockStatus(activity=activity, is_own=is_own, is_deletion=is_deletion, details=details)
         return LockStatus(activity="the stack is locked", details=details)
 
     def _is_cdkd_lock_listed(self, key: str) -> bool:

@@ -74,12 +74,13 @@ class LockStatus:
 
     `is_own` is set if Driftwarden holds the lock, for an accept or a revert. `details` is the result of
     `describe_held_lock`, if the lock is an object in S3. `error` says why it is unknown whether the lock
-    is held.
+    is held. `is_deletion` is set if the activity is the deletion of the stack.
     """
 
     activity: str = ""
     problem: str = ""
     is_own: bool = False
+    is_deletion: bool = False
     error: str = ""
     details: str = field(default="", compare=False)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
 
@@ -15,7 +16,7 @@ from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import Alert, MemoryFleet
 from tests.support.memory.shops import SECRET, STACKS, Shops, fleet, new_fleet
 from tests.support.memory.tool_estate import build_queue
-from tests.support.memory.watched_stack import STATE, WatchedStack
+from tests.support.memory.watched_stack import LOCK, STATE, WatchedStack
 from tests.support.notifications.digests import read_digest_page, run_digest
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 
@@ -148,6 +149,11 @@ class TestLine:
             ('Shop = "Nightly"', build_role_session("Nightly", ACCOUNT, "ann@example.com"), 1),
             ('Shop = "444455556666/Nightly"', build_role_session("Nightly", "444455556666"), 0),
             (f'"Sh*" = "arn:aws:iam::{ACCOUNT}:role/ci/Nightly"', NIGHTLY, 0),
+            (
+                f'Shop = "arn:aws:iam::{ACCOUNT}:role/aws-cdk-ci"',
+                build_role_session("aws-cdk-ci", ACCOUNT),
+                0,
+            ),
             ('"444455556666/Shop" = "*"', NIGHTLY, 1),
             ('Sho = "*"', NIGHTLY, 1),
             ('Shop = "*"', MALLORY, 0),
@@ -162,11 +168,12 @@ class TestLine:
         rebuild(plain, deleter)
         assert len(plain.scan()) == count
 
-    def test_no_second_line_is_offered(self, stacks: ListedStacks) -> None:
-        for _ in range(2):
+    def test_repeat_by_another_role_names_the_guide_and_no_second_line(self, stacks: ListedStacks) -> None:
+        for is_repeat in (False, True):
             rebuild(stacks, RELEASE)
             (alert,) = stacks.scan()
-            assert "routine" not in alert["text"]
+            assert list_offers(alert) == []
+            assert (GUIDE in alert["text"]) == is_repeat
 
     def test_edit_of_the_new_stack_still_alerts(self, stacks: ListedStacks) -> None:
         rebuild(stacks)
@@ -310,6 +317,40 @@ class TestNestedStacks:
         (alert,) = stacks.scan()
         assert (alert["stack"], "deleted by mallory" in alert["text"]) == ("Shop~Data", True)
 
+    def start_deletion(
+        self, stacks: ListedStacks, deleter: Identity, scan: Callable[[], list[Alert]]
+    ) -> None:
+        """Leave the root in DELETE_IN_PROGRESS, with its nested stack already gone."""
+        self.deploy(stacks)
+        assert scan() == []
+        root = stacks.account.api.stacks["Shop"]
+        log(stacks.clock, deleter, "DeleteStack", root.arn)
+        root.set_status("DELETE_IN_PROGRESS")
+        root.rows["Data"]["ResourceStatus"] = "DELETE_COMPLETE"
+        del stacks.account.api.stacks["Shop-Data-1A2B"]
+
+    @pytest.mark.parametrize("is_fleet", [False, True])
+    @pytest.mark.parametrize(("deleter", "count"), [(NIGHTLY, 0), (MALLORY, 1)])
+    def test_nested_stack_waits_for_the_end_of_its_roots_deletion(
+        self, stacks: ListedStacks, deleter: Identity, count: int, *, is_fleet: bool
+    ) -> None:
+        def scan() -> list[Alert]:
+            if is_fleet:
+                return stacks.clock.run(1, is_scheduled=True)
+            return stacks.scan()
+
+        scan()
+        self.start_deletion(stacks, deleter, scan)
+        assert scan() == []
+        del stacks.account.api.stacks["Shop"]
+        assert ["Shop~Data" in alert["text"] for alert in scan() + scan()] == [True] * count
+
+    def test_nested_stack_alerts_if_its_roots_deletion_fails(self, stacks: ListedStacks) -> None:
+        self.start_deletion(stacks, MALLORY, stacks.scan)
+        stacks.scan()
+        stacks.account.api.stacks["Shop"].set_status("DELETE_FAILED")
+        assert "HIGH [destroyed] Shop~Data us-east-1: no longer exists" in list_subjects(stacks.scan())
+
     def test_nested_stack_that_is_replaced_alone_alerts(self, stacks: ListedStacks) -> None:
         self.deploy(stacks)
         stacks.scan()
@@ -379,3 +420,14 @@ def test_cdkd_stack_needs_a_line_for_anyone(monkeypatch: pytest.MonkeyPatch) -> 
     assert scan("fourth") == []
     queued = [body for key, body in stack.objects.items() if key.startswith("digest")]
     assert b"routine deletion" in b"".join(queued)
+
+
+@pytest.mark.parametrize(("operation", "waits"), [("destroy", True), ("deploy", False)])
+def test_missing_nested_cdkd_stack_waits_only_while_its_root_is_destroyed(
+    monkeypatch: pytest.MonkeyPatch, operation: str, *, waits: bool
+) -> None:
+    stack = WatchedStack(monkeypatch)
+    stack.lock()
+    stack.objects[LOCK] = json.dumps(json.loads(stack.objects[LOCK]) | {"operation": operation}).encode()
+    stack.scan(stack="Shop~Data")
+    assert (stack.response.get("skipped") == "its root stack is being deleted") == waits
