@@ -360,14 +360,22 @@ class TestRulesCommands:
             (b'[alerts]\n\ndigest_below = "soon"\n', ":7: alerts.digest_below"),
             (
                 b'[alerts.routine_deletions]\nShop = "Night*"\n',
-                "Shop: expected the name or ARN of one IAM role",
+                ":6: alerts.routine_deletions.Shop: expected the name or ARN of one IAM role",
             ),
             (b'[alerts.routine_deletions]\nShop = "cdk/aws-cdk-*"\n', "Shop: expected one user's name"),
             (
                 b'[alerts.routine_deletions]\nShop = "AWSReservedSSO_Dev_1"\n',
                 "people use this Identity Center",
             ),
-            (b'[alerts.routine_deletions]\n"prod/Shop" = "*"\n', "expected a stack name or pattern"),
+            (
+                b'[alerts.routine_deletions]\n"prod/Shop" = "*"\n',
+                ":6: alerts.routine_deletions.prod/Shop: expected a stack name or pattern",
+            ),
+            (
+                b'[alerts.routine_deletions]\nShop = "*"\ndigest_below = "high"\n',
+                ":7: alerts.routine_deletions.digest_below: expected a stack name",
+            ),
+            (b'[alerts.routine_deletion]\nShop = "*"\n', ":5: alerts.routine_deletion: no such setting"),
             (b"[[exclude", "line 5"),
             (b"\n# \xe9\n", ":6: not UTF-8"),
         ],
@@ -376,6 +384,10 @@ class TestRulesCommands:
         file.write_bytes(RULE + lines)
         result = run("rules", command, file)
         assert result.status == 1 and location in result.err
+
+    def test_validate_says_what_a_routine_deletion_means(self, file: Path) -> None:
+        file.write_text('[alerts.routine_deletions]\nShop = "Nightly"\n')
+        assert "stack Shop in any account by role Nightly" in run("rules", "validate", file).out
 
 
 class TestSeveralStacks:

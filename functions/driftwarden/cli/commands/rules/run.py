@@ -58,6 +58,8 @@ def validate_rules(options: LocalFileOptions) -> int:
         f"{file} is valid: {format_count(len(parsed.rules), 'rule')}, "
         f"{format_count(len(parsed.exclusions), 'exclusion')}."
     )
+    for clause in parsed.alerts.describe_routine_deletions():
+        session.out.print_line(f"Routine deletion: {clause}.")
     return SUCCESS
 
 
