@@ -121,6 +121,7 @@ def test_line_that_does_not_apply_is_left_out(fields: dict[str, Any], text: str)
         "open": ([make_summary()], "open until midnight  Shop"),
         "no deadline": ([make_summary(expires_at="")], "open  Shop"),
         "ended": ([make_summary(status="rejected")], "rejected  Shop"),
+        "not confirmed": ([make_summary(status="appliedNotConfirmed")], "  notConfirmed  Shop"),
         "scope": ([make_summary(scope={"findings": ["f1"]})], ": 1 finding"),
         "requester": ([make_summary()], 'by ann (self-reported): "undo"'),
         "none": ([], "No revert was requested"),
