@@ -57,4 +57,5 @@ ENVIRONMENT = ResourceType(
         "PlatformArn": _PLATFORM,
         "SolutionStackName": _PLATFORM,
     },
+    has_data=True,  # It can have a coupled RDS database, which is deleted with it by default.
 )

@@ -81,4 +81,5 @@ DEPLOYMENT = ParentType(
     properties={"Description": Prop(empty=""), "RestApiId": Prop(response_path="props.RestApiId")},
     expansions=(_STAGE,),
     children=(),
+    takes_over=True,  # CreateDeployment points an existing stage at the new deployment.
 )
