@@ -26,8 +26,6 @@ PHYSICAL_IDS = {
     "AWS::EC2::NetworkAclEntry": "x|1|true",
     "AWS::EC2::Route": "x|x",
     "AWS::EC2::SecurityGroupIngress": "x|x|1|1",
-    "AWS::EC2::SubnetNetworkAclAssociation": "x",
-    "AWS::EC2::SubnetRouteTableAssociation": "x",
     "AWS::EC2::VPCGatewayAttachment": "x|x",
     "AWS::Lambda::Permission": "x",
     "AWS::S3Tables::Namespace": "arn:aws:s3tables:eu-central-1:123456789012:bucket/b|two",

@@ -240,9 +240,22 @@ def test_a_subnet_association_is_found_although_it_has_a_new_id(
 
     assert result == LiveResource({"SubnetId": "subnet-1", "RouteTableId": TABLE})
     assert (
-        read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1", {"SubnetId": "subnet-3"})
+        read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-0", {"SubnetId": "subnet-3"})
         == DeletedResource()
     )
+
+
+@pytest.mark.parametrize("properties", [{}, {"SubnetId": "****"}])
+def test_the_association_of_an_unknown_subnet_is_found_by_its_id(
+    responses: StubResponses, read: ResourceReader, properties: dict[str, str]
+) -> None:
+    main = {"RouteTableAssociationId": "rtbassoc-2", "RouteTableId": TABLE, "Main": True}
+    association = {"RouteTableAssociationId": "rtbassoc-1", "RouteTableId": TABLE, "SubnetId": "subnet-1"}
+    responses["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [main, association]}]}
+
+    result = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1", properties)
+
+    assert result == LiveResource({"SubnetId": "subnet-1", "RouteTableId": TABLE})
 
 
 def test_a_regional_nat_gateway_shows_its_addresses_by_zone(

@@ -183,7 +183,7 @@ def test_an_acl_association_is_found_in_whichever_acl_lists_it(
         "AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-0", {"SubnetId": "subnet-1"}
     ) == LiveResource({"NetworkAclId": ACL, "SubnetId": "subnet-1"})
     assert (
-        read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-1", {"SubnetId": "subnet-2"})
+        read("AWS::EC2::SubnetNetworkAclAssociation", "aclassoc-2", {"SubnetId": "subnet-2"})
         == DeletedResource()
     )
 
