@@ -547,7 +547,35 @@ def test_identifier_in_another_property_does_not_excuse_a_new_one(shop: Shop) ->
 def test_identifier_in_an_encoded_script_reaches_no_other_stack(shop: Shop, script: str) -> None:
     deploy_worker(shop)
     shop.edit("Worker", {"Description": b64encode(script.encode()).decode()})
-    assert "would get this stack's value of AWS::Region." in shop.refuse(stack="Storefront")
+    for options in ([], ["--only", "Worker:Description"]):
+        assert "would get this stack's value of AWS::Region." in shop.refuse(*options, stack="Storefront")
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "path"),
+    [
+        ("Lambda::Function", "Description: old", "Description"),
+        ("EC2::LaunchTemplate", "LaunchTemplateData: {UserData: b2xk}", "LaunchTemplateData.UserData"),
+    ],
+)
+def test_possible_secret_is_written_only_if_it_is_named(
+    shop: Shop, kind: str, declared: str, path: str
+) -> None:
+    script = b64encode(b"#!/bin/sh\nsystemctl restart app").decode()
+    shop.deploy(declare("Web", kind, declared))
+    shop.edit("Web", {path: script})
+    reason = shop.refuse()
+    assert reason.startswith("The value is masked, because it may contain a secret.")
+
+    result = shop.run("--write", *reason.removesuffix(".").split()[-2:])
+    assert (result.status, script in FILE.read_text(), script in result.output) == (0, True, False)
+    assert "The new value of Web may contain a secret" in result.output
+
+
+def test_possible_secret_is_not_printed_as_a_parameter(shop: Shop) -> None:
+    shop.deploy(function("Description: !Ref Stage"), head=STAGE)
+    shop.edit("Worker", {"Description": "7c1e9b40d2a85f36e0b4c7d91a3f5e28"})
+    assert "pass it as the stack parameter's value" in shop.refuse("--only", "Worker:Description")
 
 
 @pytest.mark.parametrize("password", ["xK9#mP2", "aB3/x9Q+Lm2/Pq7=Zt5"])
