@@ -131,7 +131,10 @@ _CODED_RULES: Final = {
         _RESOURCE,
         "A resource that was open without a policy gets a grant that is not public",
     ),
-    "A-LOCKOUT": (_RESOURCE, "An unconditional Deny of all actions for all principals is added"),
+    "A-LOCKOUT": (
+        _RESOURCE,
+        "An unconditional Deny for all principals is added, of all actions or of reading or writing",
+    ),
     "A-MEMBER": (_ANY, "As `A-ACCOUNT`, but the account is in the organization and is only a destination"),
     "A-NARROW": (
         "All policies",

@@ -89,6 +89,8 @@ def _get_resource(context: ReadContext) -> ReadResult:
 
     result = read_declared_type(context)
     spec = get_declaration(resource_type)
+    if spec and spec.has_changing_id and result == DeletedResource():
+        return _read_with(spec, context)
     if spec and spec.optional_read and _is_denied(result):
         # A denial is expected for this type. `optional_read` is the text that says why.
         return UnsupportedResource(spec.optional_read)

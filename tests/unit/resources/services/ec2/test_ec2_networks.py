@@ -6,8 +6,13 @@ from typing import Any
 
 import pytest
 
+from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
 from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
+from tests.support.scanners import make_record
 
 VPC = "vpc-0123456789abcdef0"
 TABLE = "rtb-0123456789abcdef0"
@@ -256,6 +261,21 @@ def test_the_association_of_an_unknown_subnet_is_found_by_its_id(
     result = read("AWS::EC2::SubnetRouteTableAssociation", "rtbassoc-1", properties)
 
     assert result == LiveResource({"SubnetId": "subnet-1", "RouteTableId": TABLE})
+
+
+def test_a_subnet_association_that_cloud_control_cannot_find_is_read_from_ec2(
+    responses: StubResponses,
+) -> None:
+    declared = {"SubnetId": "subnet-1", "RouteTableId": TABLE}
+    capture = declared | {"Id": "rtbassoc-0"}
+    record = make_record("EC2::SubnetRouteTableAssociation", declared, capture, provisioned_by="cc-api")
+    access = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+    responses.add_error("cloudcontrol:GetResource", "ResourceNotFoundException")
+    responses["ec2:DescribeRouteTables"] = {"RouteTables": [{"Associations": [declared]}]}
+    assert read_resource(record, access, {}) == LiveResource(declared)
+
+    responses["ec2:DescribeRouteTables"] = {"RouteTables": []}
+    assert read_resource(record, access, {}) == DeletedResource()
 
 
 def test_a_regional_nat_gateway_shows_its_addresses_by_zone(
