@@ -56,6 +56,12 @@ def test_edit_of_a_returned_value_is_found(kind: str, build: Callable[[str], Any
     assert scan(resource, build(SECRET)) == []
 
 
+def test_removal_of_a_script_with_a_secret_is_found() -> None:
+    size = {"InstanceType": "t3.micro"}
+    resource = watch("EC2::LaunchTemplate", lambda text: {"LaunchTemplateData": size | {"UserData": text}})
+    assert scan(resource, {"LaunchTemplateData": size}) == ["LaunchTemplateData.UserData"]
+
+
 def test_removal_of_a_variable_that_is_named_like_a_password_is_found() -> None:
     resource = watch("Lambda::Function", variable)
     assert scan(resource, {"Environment": {"Variables": {"MODE": "live"}}}) == [
