@@ -19,15 +19,21 @@ def hash_credential_id(physical_id: str) -> str:
     return _PREFIX + hashlib.sha256(key.encode()).hexdigest()[:16]
 
 
-def hash_url(value: Any) -> Any:
-    """Return a mask with the hash of an HTTP URL, and any other value unchanged.
+def hash_url(text: str) -> str:
+    """Replace the HTTP URL with which a text ends by a mask and a hash: `https:*** sha256-1f3a...`.
 
     The URL's password is left out of the hash, because it could be guessed, and SNS does not return it.
     """
-    if not (isinstance(value, str) and re.match(r"(?i)https?://", value)):
-        return value
-    url = re.sub(r"(?<=://)[^/@]*@", "", value)
-    return _URL_PREFIX + hashlib.sha256(url.encode()).hexdigest()[:16]
+
+    def format_hash(url: re.Match[str]) -> str:
+        return _URL_PREFIX + hashlib.sha256(remove_login(url[0]).encode()).hexdigest()[:16]
+
+    return re.sub(r"(?i)https?://.*", format_hash, text)
+
+
+def remove_login(url: str) -> str:
+    """Return a URL without its `user:password@`."""
+    return re.sub(r"(?<=://)[^/@]*@", "", url)
 
 
 def is_hashed_url(value: Any) -> bool:

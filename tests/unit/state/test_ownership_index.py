@@ -169,11 +169,16 @@ def test_index_holds_no_url_of_a_subscription_and_no_random_key(account: Account
         "Team",
         {
             "Feed": (SUBSCRIPTION, "feed", {"Endpoint": url, "FilterPolicy": {"salt": [key]}}),
+            "Login": (
+                SUBSCRIPTION,
+                "login",
+                {"Endpoint": url.replace("//", "//ann:{{resolve:ssm-secure:a}}@")},
+            ),
             "Call": ("Custom::AWS", "call", {"Create": json.dumps(call)}),
             "Topic": ("AWS::SNS::Topic", "topic", {"Subscription": [{"Protocol": "https", "Endpoint": url}]}),
         },
     )
-    assert len(list(account.check().find_by_type(SUBSCRIPTION, "Custom::AWS", "AWS::SNS::Topic"))) == 6
+    assert len(list(account.check().find_by_type(SUBSCRIPTION, "Custom::AWS", "AWS::SNS::Topic"))) == 8
     stored = str(account.read_indexes())
     assert [text for text in ("maple-orbit", "velvet", key) if text in stored] == []
 

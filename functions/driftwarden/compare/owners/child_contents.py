@@ -70,7 +70,7 @@ def request_creates_child(
     for name, value in request.items():
         if name in child and isinstance(value, str | int) and parse_resource_name(str(value)) not in names:
             shared.append(name)
-    return bool(shared) and all(request[name] in (child[name], hash_url(child[name])) for name in shared)
+    return bool(shared) and all(request[name] in (child[name], hash_url(str(child[name]))) for name in shared)
 
 
 def _is_same_policy(text: str, policy: Child) -> bool:

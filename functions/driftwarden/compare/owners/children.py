@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from driftwarden.compare.owners.child_contents import request_creates_child
 from driftwarden.compare.owners.child_definitions import MASK, matches_definition
+from driftwarden.core.credential_ids import hash_url
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.properties.canonical.arns import SECRET_SUFFIX
@@ -92,7 +93,8 @@ class ChildMatcher:
         keys = [self.collection.identify(child, owner_type.child_key) for child in children]
         for index, key in enumerate(keys):
             if owners[index] is None:
-                owners[index] = by_key.get(key)
+                # The summary of another stack has only the hash of a subscription's URL.
+                owners[index] = by_key.get(key) or by_key.get(hash_url(key))
         if owner_type.parent:
             _fill_owners_by_masked_key(by_key, keys, owners)
 

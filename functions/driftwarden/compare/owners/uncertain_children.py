@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from driftwarden.compare.owners.child_contents import request_creates_child
 from driftwarden.compare.owners.children import ChildMatcher, list_declared_keys
+from driftwarden.core.credential_ids import hash_url
 from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
 from driftwarden.resources.spec.children import Child, DeclaredBy
 from driftwarden.resources.spec.responses import get_path
@@ -31,7 +32,8 @@ def _iter_uncertain_by_key(matcher: ChildMatcher, children: Sequence[Child]) -> 
             continue
         matches_any = any(not collection.identity or has_unknown(key) for key in keys)
         for index, child in enumerate(children):
-            names = {collection.identify(child, owner_type.child_key)}
+            name = collection.identify(child, owner_type.child_key)
+            names = {name, hash_url(name)}
             if owner_type.child_key == "Arn":
                 # An owner whose id was not translated to an ARN may have the child's name as its key.
                 names.add(collection.identify(child))
