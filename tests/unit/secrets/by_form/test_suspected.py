@@ -25,7 +25,8 @@ def mask(value: Any) -> Any:
     "key",
     [HEX, HEX.upper(), UUID, MIXED, f"key-{HEX}", f"{HEX}-us21", f"acme_live_{MIXED}",
      "k3x9q2m7v5b8n1c4z6w0r8t2", "JBSW7Y3DPEHPK3PXP5QR2MZT", "t9Qx/Lw2+Rk7VbN4mZp1Yc8HsD3fGj6A0uEi5oXq=",
-     "Xk2_pQ9vLm7Tz-R4bWn8Yc", "vT7#qLx9!Rk2$mWz", "h7#k2!x9q$m4v(b8z^n1c5w&t3r6"],
+     "Xk2_pQ9vLm7Tz-R4bWn8Yc", "vT7#qLx9!Rk2$mWz", 'q<7"Xv]9Lk`2R>mW',
+     "h7#k2!x9q$m4v(b8z^n1c5w&t3r6"],
 )  # fmt: skip
 def test_random_key_is_masked_as_a_whole(key: str) -> None:
     assert mask({"HASH_SALT": key}) == {"HASH_SALT": "***"}
@@ -51,8 +52,9 @@ def test_only_the_last_word_of_a_label_exempts_a_key(label: str) -> None:
     [f"arn:aws:kms:eu-west-1:111122223333:key/{UUID}", f"{HEX}.zip", f"assets/{HEX}/index",
      f"https://{HEX}.example.com/docs", f"registry.example.com/shop:{HEX}", f"shop@sha256:{HEX}{HEX}",
      "Shop-WorkerRole4D7B8476-Jch6NsBZxbOc", "/aws/lambda/Shop-Fn0598BE1E-j93ctthsA8NT",
-     "AROA3XK7Q2M5V4B6N2C7Z",
+     "AROA3XK7Q2M5V4B6N2C7Z", "https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Qx7KvRb2T",
      "subnet-0a1b2c3d4e5f60718", "Policy-Min-TLS-1-2-2019-07", "ELBSecurityPolicy-TLS13-1-2-2021-06",
+     f"https://example.com/shop/commit/{HEX}", f"https://login.example.com/{UUID}/v2.0",
      "12345678901234567890123", f"ssh-ed25519 {MIXED}{MIXED} ann", "AmazonEC2ContainerRegistryReadOnly",
      f"-----BEGIN CERTIFICATE-----\n{MIXED}\n-----END CERTIFICATE-----", "^[A-Za-z0-9_]{3,16}$"],
 )  # fmt: skip
@@ -66,6 +68,9 @@ def test_ordinary_text_stays_visible(text: str) -> None:
         (f"Token {MIXED}", "Token ***"),
         (f"X-Auth:{HEX}", "X-Auth:***"),
         (f"https://example.com/in?id={UUID}&k={HEX}", f"https://example.com/in?id={UUID}&k=***"),
+        (f"https://rpc.example.com/v3/{HEX}", "https://rpc.example.com/v3/***"),
+        (f"Server=tcp://db;Sig={MIXED}", "Server=tcp://db;Sig=***"),
+        ({"SALT": {"Fn::Sub": f"{HEX} ${{Stage}}"}}, {"SALT": {"Fn::Sub": "*** ${Stage}"}}),
         ({"CommitId": f"salt={HEX}"}, {"CommitId": "salt=***"}),
         (["--client-id", UUID, "--licence", HEX], ["--client-id", UUID, "--licence", "***"]),
         ([{"Name": "SALT", "Value": HEX}], [{"Name": "SALT", "Value": "***"}]),
