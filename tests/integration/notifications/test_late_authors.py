@@ -91,6 +91,25 @@ def test_closing_message_names_the_author_and_the_digest_lists_the_edit_once(sho
     assert [message["text"].count("pages%2Fstatus.html") for message in (alert, digest)] == [1, 1]
 
 
+def test_author_alerts_once_if_the_closing_message_could_not_name_them(shop: Shop) -> None:
+    shop.alert_without_author()
+    shop.redeploy("Shop")
+    (closure,) = shop.run(0.05, is_scheduled=False)
+    assert "Legacy" not in closure["text"]
+    pages = shop.topics.count("urgent")
+
+    (alert,) = shop.run()
+
+    assert alert["subject"].startswith("INFO [ended] Shop us-east-1: author found, was: port 22 is open")
+    assert "was made by mallory (role Legacy)." in alert["text"]
+    assert "revoke the author's access" in alert["text"]
+    assert (len(alert["closed"]), alert["findings"]) == (1, [])
+    assert shop.run() + shop.run() == []
+    assert shop.topics.count("urgent") == pages
+    digest = shop.send_digest()
+    assert not digest or digest["text"].count("port 22 is open to the internet") == 1
+
+
 def test_late_author_of_a_high_edit_waits_for_the_digest(shop: Shop) -> None:
     shop.clock.wait(1)
     shop.set_port("Shop", "Legacy")

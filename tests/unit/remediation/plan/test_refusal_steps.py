@@ -48,6 +48,15 @@ def test_plan_has_the_next_step_of_a_refusal(case: Case, step: RefusalStep) -> N
 def test_explanation_ends_with_the_command_for_the_step(step: RefusalStep) -> None:
     refusal = RefusedResource.model_validate(make_refusal("Topic", nextStep=step.value))
     commands = StackCommands(StackRef("Shop", "eu-west-1", SourceKind.CDKD))
-    why = add_next_steps("Refused", [refusal], ["abc"], commands)
+    why = add_next_steps("Refused", [refusal], ["abc"], commands, "https://status")
     assert ("`driftwarden drift abc" in why) is (step is RefusalStep.OWN_REVERT)
     assert ("`driftwarden explain abc`" in why) is (step is RefusalStep.BY_HAND)
+
+
+@pytest.mark.parametrize("ids", [[], ["abc"]])
+def test_advice_to_run_status_links_the_status_page(ids: list[str]) -> None:
+    refusal = RefusedResource.model_validate(make_refusal("Topic", nextStep=RefusalStep.BY_HAND.value))
+    commands = StackCommands(StackRef("Shop", "eu-west-1", SourceKind.CDKD))
+    why = add_next_steps("Refused", [refusal], ids, commands, "https://status")
+    assert ("`driftwarden status Shop`" in why) is (not ids)
+    assert why.endswith("or accept it. Status page: https://status") is (not ids)
