@@ -360,7 +360,7 @@ def _replace_queue(stack: WatchedStack) -> None:
 @pytest.mark.sampled(2)
 @pytest.mark.parametrize(("change", "state"), [(_remove_queue, "removed"), (_replace_queue, "replaced")])
 @pytest.mark.parametrize("is_deleted", [True, False])
-def test_end_keeps_its_severity_unless_the_resource_is_gone(
+def test_end_keeps_its_severity_unless_the_resource_was_removed_and_is_gone(
     stack: WatchedStack, change: Callable[[WatchedStack], None], state: str, *, is_deleted: bool
 ) -> None:
     level = alert_edit(stack, "Queue").level
@@ -368,7 +368,8 @@ def test_end_keeps_its_severity_unless_the_resource_is_gone(
     change(stack)
     stack.deploy()
     (alert,), text = stack.scan(), stack.messages[0]["email"]
-    expected = ("resolved", None) if is_deleted else ("ended", level)
+    # A replacement loses the edit, which may have been a hotfix.
+    expected = ("resolved", None) if is_deleted and state == "removed" else ("ended", level)
     assert (list_ends([alert]), (alert["kind"], alert.get("severity"))) == ([state], expected)
     assert ("may still exist" in text) is not is_deleted
     assert not stack.scan()

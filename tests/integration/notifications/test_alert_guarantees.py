@@ -89,7 +89,8 @@ def test_alert_says_why_a_finding_ended(
     stack.scan()
     end(stack)
     (alert,) = stack.scan()
-    kind = "accepted" if state == "accepted" else "resolved"
+    # The replaced queue's edit may have been a hotfix, so its loss is no all-clear.
+    kind = {"accepted": "accepted", "replaced": "ended"}.get(state, "resolved")
     assert (alert["kind"], [entry["state"] for entry in alert["closed"]]) == (kind, [state])
     assert text in stack.messages[0]["email"]
     assert not stack.scan()
