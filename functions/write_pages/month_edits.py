@@ -100,10 +100,7 @@ def load_month_log(bucket: ReportBucket, month: Month, has_time: Callable[[], bo
         if log.errors:
             raise PublishError(log.errors[0])
         if count < len(batch):
-            unread_day = batch[count].day
-            if unread_day >= log.first_day:
-                log.incomplete_days.update(day for day in map(str, month.days) if day >= unread_day)
-            return MonthLog(log, unread_day)
+            return MonthLog(log, batch[count].day)
     return MonthLog(log, "")
 
 

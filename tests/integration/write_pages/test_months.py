@@ -320,15 +320,17 @@ def test_failure_is_a_gap_even_if_its_event_is_too_old_to_read(shop: Shop) -> No
     assert shop.read_gaps() == ("0", join_days(1, 28))
 
 
-def test_failure_is_a_gap_even_if_the_log_is_too_long(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("write_pages.month_edits.MAX_LOG_BYTES", 0)
-    shop.scan_daily([26, 27])
-    shop.deny_state()
+def test_partial_scans_do_not_hide_a_stopped_schedule(shop: Shop) -> None:
+    shop.scan_daily([24, 25])
+    for day in (25, 26, 27):
+        go_to(f"02-{day} 13:00")
+        shop.scan(only="Queue")
+        assert any(key.startswith(f"{REPORTS}2027/02/{day}/202702{day}T13") for key in shop.objects)
     shop.scan_daily([28])
-    assert shop.read_gaps() == ("2", "28")
+    assert shop.read_gaps() == ("3", "26 27")
 
 
-def test_partial_scan_does_not_hide_later_failures(shop: Shop) -> None:
+def test_partial_scan_does_not_hide_failed_full_scans(shop: Shop) -> None:
     shop.scan_daily([26])
     shop.deny_state()
     shop.scan_daily([27])
@@ -337,7 +339,7 @@ def test_partial_scan_does_not_hide_later_failures(shop: Shop) -> None:
     shop.scan(only="Queue")
     shop.deny_state()
     shop.scan_daily([28])
-    assert shop.read_gaps() == ("2", "28")
+    assert shop.read_gaps() == ("1", "27 28")
 
 
 def test_days_on_which_the_stack_was_deleted_are_omitted(shop: Shop) -> None:
