@@ -358,8 +358,7 @@ def test_files_of_a_busy_month(record: Record, tmp_path: Path, monkeypatch: pyte
     assert [row["state"] for row in edits] == ["ended"] * (MONTH_STACKS * EVENTS_PER_STACK // 2)
     assert [row["daysWithoutSuccessfulScan"] for row in scans] == ["none"] * MONTH_STACKS
     if IS_FULL:  # The smallest function gets 52 CPU seconds, and must stop reading in time.
-        paths[0].unlink()
-        record(
-            "monthly files of 20,000 events at 512 MB", **_get_figures(fleet.invoke("write_pages", {}, 52))
-        )
-        assert paths[0].exists()
+        for path, name in zip(paths, ("edits of 20,000 events", "scans of 200 stacks"), strict=True):
+            path.unlink()
+            record(f"monthly {name} at 512 MB", **_get_figures(fleet.invoke("write_pages", {}, 52)))
+            assert path.exists()

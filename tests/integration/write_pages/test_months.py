@@ -247,9 +247,19 @@ def test_files_say_that_the_time_ran_out(shop: Shop) -> None:
     run_at("02-28 23:58")
     run_at("03-01 00:03", get_seconds=Mock(side_effect=[180, 180, *[10] * 9]))
     assert shop.read("02-edits")[0]["title"].startswith("INCOMPLETE. ")
+    run_at("03-01 00:08", get_seconds=Mock(side_effect=[180, 180, 180, *[10] * 9]))
     note, row = shop.read("02-scans")
     assert re.match(r"INCOMPLETE\. There was no time to check 1 stack\..*`aws s3 ls s3://", note["account"])
     assert row["daysWithoutSuccessfulScan"] == "(not checked)"
+
+
+def test_scanned_days_wait_for_the_next_run_if_the_edits_took_long(shop: Shop) -> None:
+    shop.scan_daily([28])
+    run_at("03-20 00:00", get_seconds=lambda: 60 if shop.list_files() else 180)
+    assert shop.list_files() == ["2027-02-edits.csv"]
+    run_at("03-20 00:05")
+    assert shop.read("02-scans")[0]["daysWithoutSuccessfulScan"] == "none"
+    assert shop.writes.count(f"{MONTHS}2027-02-edits.csv") == 1
 
 
 def test_first_row_tells_of_a_missing_report_and_an_invalid_event(shop: Shop) -> None:
