@@ -209,7 +209,7 @@ def test_end_of_a_finding_says_whether_a_deploy_undid_the_edit(
     deploy(queue, **declared)
     queue.scan()
     (alert,) = harness.alerts()
-    mark = "overwritten" if state == "overwritten" else "resolved, was"
+    mark = "lost in a stack update" if state == "overwritten" else "resolved, was"
     assert f"[ended] Shop us-east-1: {mark}: VisibilityTimeout " in alert["Subject"]
     assert ("a stack update overwrote the edit" in alert["Message"]) == (state == "overwritten")
     assert (
