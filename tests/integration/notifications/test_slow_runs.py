@@ -8,6 +8,8 @@ import pytest
 
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.shops import PUBLIC, STACKS, Shops, fleet, new_fleet
+from tests.support.memory.watched_fleet import FleetStack
+from tests.support.notifications.pager import URGENT_TOPIC
 
 __all__ = ["fleet", "new_fleet"]
 
@@ -62,3 +64,16 @@ def test_first_scans_wait_for_their_summary(new_fleet: Shops, monkeypatch: pytes
     early, (alert,) = run_slowly(new_fleet, monkeypatch, 3)
 
     assert (early, alert["grouping"]) == ([], "inventory")
+
+
+def test_alert_that_cannot_be_recorded_does_not_page_without_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("URGENT_TOPIC_ARN", URGENT_TOPIC)
+    stack = FleetStack(monkeypatch)
+    stack.is_scheduled = True
+    stack.scan()
+    stack.live["Ssh"] = 1
+
+    # The harness fails if deliveries keep requesting further deliveries.
+    alerts = stack.scan(fault="late PutObject findings/")
+
+    assert [alert["severity"] for alert in alerts] == ["critical"]
