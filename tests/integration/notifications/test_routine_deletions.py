@@ -309,13 +309,28 @@ class TestNestedStacks:
         assert digest
         assert "Stack Shop was deleted by role Nightly" in digest["text"]
 
-    def test_roots_routine_deletion_does_not_hide_an_earlier_one(self, stacks: ListedStacks) -> None:
+    @pytest.mark.parametrize(
+        "hours", [0.01, 0.2, 1], ids=["both calls late", "root's call late", "none late"]
+    )
+    def test_roots_routine_deletion_does_not_hide_an_earlier_one(
+        self, stacks: ListedStacks, hours: float
+    ) -> None:
         self.deploy(stacks)
         stacks.scan()
         delete(stacks.clock, MALLORY, "Shop-Data-1A2B")
+        stacks.clock.wait(0.1)
         delete(stacks.clock, NIGHTLY)
-        (alert,) = stacks.scan()
+        (alert,) = stacks.scan(hours=hours) + stacks.scan()
         assert (alert["stack"], "deleted by mallory" in alert["text"]) == ("Shop~Data", True)
+
+    def test_cloudformations_own_call_for_a_nested_stack_adds_no_alert(self, stacks: ListedStacks) -> None:
+        self.deploy(stacks)
+        stacks.scan()
+        # CloudTrail does not deliver in order, so this call can be visible before the call for the root.
+        delete(stacks.clock, MALLORY | {"invokedBy": "cloudformation.amazonaws.com"}, "Shop-Data-1A2B")
+        stacks.clock.wait(0.1)
+        delete(stacks.clock, MALLORY)
+        assert [alert["stack"] for alert in stacks.scan(hours=0.2) + stacks.scan()] == ["Shop"]
 
     def start_deletion(
         self, stacks: ListedStacks, deleter: Identity, scan: Callable[[], list[Alert]]
@@ -354,6 +369,15 @@ class TestNestedStacks:
     def test_nested_stack_that_is_replaced_alone_alerts(self, stacks: ListedStacks) -> None:
         self.deploy(stacks)
         stacks.scan()
+        self.deploy(stacks)
+        assert [alert["stack"] for alert in stacks.scan() + stacks.scan()] == ["Shop~Data"]
+
+    def test_roots_old_deletion_does_not_cover_a_later_one(self, stacks: ListedStacks) -> None:
+        self.deploy(stacks)
+        stacks.scan()
+        delete(stacks.clock, NIGHTLY)
+        self.deploy(stacks)
+        assert stacks.scan() + stacks.scan() == []
         self.deploy(stacks)
         assert [alert["stack"] for alert in stacks.scan() + stacks.scan()] == ["Shop~Data"]
 
