@@ -8,7 +8,7 @@ import json
 import re
 import shlex
 from collections.abc import Callable, Iterable
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any
 from unittest.mock import Mock
 from urllib.parse import unquote
@@ -17,6 +17,7 @@ import pytest
 
 import write_pages.handler
 from driftwarden.core.errors import PublishError
+from runtime.environment import FunctionEnvironment
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.handlers.context import build_context
@@ -24,6 +25,8 @@ from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.one_thread import one_thread
 from tests.support.memory.watched_stack import STATE, WatchedStack
 from tests.support.reports.page_rows import get_text
+from write_pages.month_edits import Month
+from write_pages.month_scans import render_scans
 
 __all__ = ["one_thread"]
 
@@ -165,8 +168,10 @@ def test_deleted_file_is_written_again(shop: Shop, kind: str) -> None:
     shop.scan_daily([28])
     run_at("03-20 00:00")
     removed = remove(shop, f"{MONTHS}2027-02-{kind}")
+    shop.writes.clear()
     run_at("03-20 00:05")
     assert removed.items() <= shop.objects.items()
+    assert [key for key in shop.writes if key.startswith(MONTHS)] == list(removed)
 
 
 @pytest.mark.parametrize(("is_timeout", "cause"), [(False, "InternalError"), (True, "out of time or memory")])
@@ -249,8 +254,22 @@ def test_files_say_that_the_time_ran_out(shop: Shop) -> None:
     assert shop.read("02-edits")[0]["title"].startswith("INCOMPLETE. ")
     run_at("03-01 00:08", get_seconds=Mock(side_effect=[180, 180, 180, *[10] * 9]))
     note, row = shop.read("02-scans")
-    assert re.match(r"INCOMPLETE\. There was no time to check 1 stack\..*`aws s3 ls s3://", note["account"])
+    assert note["account"].startswith("INCOMPLETE. There was no time to check 1 stack.")
+    assert f"`aws s3 ls s3://reports/{REPORTS}2027/02/`" in note["account"]
     assert row["daysWithoutSuccessfulScan"] == "(not checked)"
+
+
+@pytest.mark.parametrize(
+    ("days", "checks_in_time"), [([], 0), ([26, 27, 28], 2)], ids=["before a stack", "between its days"]
+)
+def test_stack_is_not_checked_once_the_time_has_run_out(
+    shop: Shop, days: list[int], checks_in_time: int
+) -> None:
+    shop.scan_at("01-31 12:00")
+    shop.scan_daily(days)
+    month = Month(end=date(2027, 2, 28), today=date(2027, 3, 1), retained_from=date(2026, 1, 1))
+    has_time = Mock(side_effect=[*[True] * checks_in_time, False])
+    assert b"Shop,cdkd,,(not checked)" in render_scans(FunctionEnvironment.load().bucket, month, has_time)
 
 
 def test_scanned_days_wait_for_the_next_run_if_the_edits_took_long(shop: Shop) -> None:
@@ -368,6 +387,14 @@ def test_stack_that_was_deleted_before_the_month_has_no_row(shop: Shop, later_sc
     shop.scan_at("01-06 12:00", *later_scans)
     run_at("03-01 00:05")
     assert shop.read("02-scans") == []
+
+
+def test_stack_that_was_first_scanned_after_the_month_has_no_row(shop: Shop) -> None:
+    go_to("02-10 12:00")
+    shop.scan(stack="Other")
+    shop.scan_at("03-01 00:00")
+    run_at("03-01 00:05")
+    assert [row["stack"] for row in shop.read("02-scans")] == ["Other"]
 
 
 def test_placeholder_for_unmanaged_resources_has_no_row(shop: Shop) -> None:

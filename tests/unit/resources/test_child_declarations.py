@@ -16,7 +16,7 @@ from driftwarden.remediation.permissions.actions import (
     list_read_actions,
     list_removal_actions,
 )
-from driftwarden.resources.registry import find_parent_type, list_types
+from driftwarden.resources.registry import find_parent_type, list_types, needs_import
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.iam_actions import get_iam_action
@@ -188,3 +188,13 @@ def test_only_multi_az_clusters_create_their_instances(engine: str, *, expected:
     (is_side_effect,) = (item.is_side_effect for item in parent.children if item.is_side_effect)
     read: Any = SimpleNamespace(properties={"Engine": engine})
     assert is_side_effect({"DBInstanceIdentifier": "shop-instance-1"}, read) is expected
+
+
+def test_added_api_stage_must_be_imported_unless_a_deployment_declares_it() -> None:
+    parent = find_parent_type("AWS::ApiGateway::RestApi")
+    assert parent
+    (stages,) = (item for item in parent.children if item.name == "Stages")
+    assert {item.resource_type: needs_import(item) for item in stages.declared_by} == {
+        "AWS::ApiGateway::Stage": True,
+        "AWS::ApiGateway::Deployment": False,
+    }
