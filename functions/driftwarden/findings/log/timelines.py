@@ -57,6 +57,7 @@ class EditTimeline:
         closed: The event that says who accepted, ignored, reverted or undid the edit, or why it closed.
         written: The last `reverted` event since the edit got its latest value, even if no scan has confirmed
             that write.
+        previous_end: When the previous edit of the same finding ended, if that event was loaded.
     """
 
     events: list[FindingEvent] = field(default_factory=list)
@@ -64,6 +65,7 @@ class EditTimeline:
     values: list[FindingEvent] = field(default_factory=list)
     closed: FindingEvent | None = None
     written: FindingEvent | None = None
+    previous_end: datetime | None = None
 
     @property
     def made(self) -> FindingEvent | None:
@@ -80,7 +82,11 @@ class EditTimeline:
     def found_at(self) -> datetime:
         """When a scan found the edit, even if that event was not loaded."""
         first = self.events[0]
-        return min(first.first_seen or first.occurred_at, first.occurred_at)
+        first_seen = first.first_seen or first.occurred_at
+        # A finding keeps its time across its stack's deletion, although the log has ended that edit.
+        if self.previous_end and first_seen < self.previous_end:
+            return first.occurred_at
+        return min(first_seen, first.occurred_at)
 
     @property
     def ended_at(self) -> datetime | None:
@@ -190,7 +196,7 @@ def _split_at_closures(events: Sequence[FindingEvent]) -> list[EditTimeline]:
     by_plan: dict[str, EditTimeline] = {}
     for event in events:
         if timelines[-1].is_followed_by(event):
-            timelines.append(EditTimeline())
+            timelines.append(EditTimeline(previous_end=timelines[-1].ended_at))
         if event.event is EventType.REQUESTED:
             by_plan[event.plan_id] = timelines[-1]
         if event.event in SCAN_EVENTS:
