@@ -3,6 +3,9 @@
 An edit that was live in March may have been made in January, and its author may have been found on 1 April.
 The file therefore needs the log from its start until a week after the month. If that is too much, the month's
 own events come first, and the file's first row says what is missing.
+
+The log alone can lack an edit, because its events have expired or could not be written yet. The stacks'
+finding histories show both.
 """
 
 from __future__ import annotations
@@ -12,18 +15,20 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta
 from itertools import accumulate, islice
-from typing import Final, NamedTuple
+from typing import Final
 
 from driftwarden.core.advice import format_cli_command
+from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_count
+from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.objects import LogObject, list_log
-from driftwarden.findings.log.period import Period
+from driftwarden.findings.log.period import Period, add_pending_events
 from driftwarden.findings.log.recent import RecentEvents, read_objects
 from driftwarden.findings.log.report_index import ReportIndex
 from driftwarden.pages.history import list_by_severity, list_history_rows
 from driftwarden.pages.history_csv import render_history_csv
-from driftwarden.storage.keys import GATE_LOG, SCAN_LOG
+from driftwarden.storage.keys import GATE_LOG, HISTORIES, SCAN_LOG, STATUS_PAGE_KEY
 from driftwarden.storage.s3 import ReportBucket
 
 LATE_DAYS: Final = timedelta(days=7)
@@ -77,16 +82,53 @@ class Month:
         return [f"The reports and events before {self.retained_from} had expired (`report_retention_days`)."]
 
 
-class MonthLog(NamedTuple):
-    """The events for a month's files. `unread_day` is the day at which a limit stopped the reading, or ""."""
+def render_edits(
+    bucket: ReportBucket, deployment: str, month: Month, get_seconds: Callable[[], float]
+) -> bytes:
+    """Render the edits that were live in the month.
 
-    events: RecentEvents
-    unread_day: str
+    Args:
+        bucket: The reports bucket.
+        deployment: The name for the commands in the first row.
+        month: The month.
+        get_seconds: Returns the time until the function's timeout. Each step stops reading at its share.
+
+    Raises:
+        PublishError: A request failed, so another attempt can give a better file.
+    """
+    total = get_seconds()
+    period = Period(str(month.start), str(month.end))
+    log = RecentEvents(first_day=period.since)
+    missing = _read_log(bucket, month, log, has_time=lambda: get_seconds() > total * 0.45)
+    live_ids: set[str] | None = set()
+    if not missing:
+        live_ids = _read_histories(bucket, month, log, has_time=lambda: get_seconds() > total * 0.35)
+    if live_ids is None:
+        missing.append("There was no time to check for edits that the log lacks.")
+
+    rows = [row for row in list_history_rows(log) if period.overlaps(row.timeline)]
+    index = ReportIndex()
+    seconds = get_seconds() - total * 0.2
+    index.load_within(bucket, list_by_severity(rows), max_reports=_MAX_REPORTS, seconds=seconds)
+    if index.failure:
+        raise index.failure
+    if unnamed := sum(not index.find(row.timeline).is_complete for row in rows):
+        missing.append(f"A report with names and values was not read for {format_count(unnamed, 'edit')}.")
+    if missing:
+        options = ("--since", period.since, "--until", period.until, "--format", "csv")
+        missing.append(f"For the rest, run `{format_cli_command(deployment, 'history', *options)}`.")
+
+    missing += _describe_expired_findings(deployment, live_ids or set(), log)
+    if gaps := period.select_gaps(log).gaps:
+        missing.append("Some events are not valid, and the next rows name their stacks.")
+    note = _format_note(month, missing + month.describe_expiry())
+    return render_history_csv(rows, {}, index, gaps, bucket.get_url, note)
 
 
-def load_month_log(bucket: ReportBucket, month: Month, has_time: Callable[[], bool]) -> MonthLog:
-    """Read the log until `MAX_LOG_BYTES` or the time is used up. Raises `PublishError` if a request fails."""
-    log = RecentEvents(first_day=month.start.isoformat())
+def _read_log(
+    bucket: ReportBucket, month: Month, log: RecentEvents, has_time: Callable[[], bool]
+) -> list[str]:
+    """Add events to `log`. If `MAX_LOG_BYTES` or the time is used up first, return a sentence about that."""
     objects = _iter_objects(bucket, month)
     size = 0
     while batch := list(islice(objects, _OBJECTS_PER_BATCH)):
@@ -100,8 +142,8 @@ def load_month_log(bucket: ReportBucket, month: Month, has_time: Callable[[], bo
         if log.errors:
             raise PublishError(log.errors[0])
         if count < len(batch):
-            return MonthLog(log, batch[count].day)
-    return MonthLog(log, "")
+            return [_describe_unread_log(month, batch[count].day)]
+    return []
 
 
 def _iter_objects(bucket: ReportBucket, month: Month) -> Iterator[LogObject]:
@@ -112,46 +154,66 @@ def _iter_objects(bucket: ReportBucket, month: Month) -> Iterator[LogObject]:
         return heapq.merge(*logs, key=lambda item: item.day)
 
     yield from list_days(month.start, month.last_event_day)
-    oldest = next(list_log(bucket, SCAN_LOG), None)
     end = month.end
-    while oldest and oldest.day <= str(end := end - timedelta(days=end.day)):
+    while (end := end - timedelta(days=end.day)) >= month.retained_from:
         yield from reversed(list(list_days(end.replace(day=1), end)))
 
 
-def render_edits(
-    bucket: ReportBucket, deployment: str, month: Month, log: MonthLog, get_seconds: Callable[[], float]
-) -> bytes:
-    """Render the edits that were live in the month. `get_seconds` returns the time left to read reports."""
-    period = Period(str(month.start), str(month.end))
-    rows = [row for row in list_history_rows(log.events) if period.overlaps(row.timeline)]
-    index = ReportIndex()
-    index.load_within(bucket, list_by_severity(rows), max_reports=_MAX_REPORTS, seconds=get_seconds())
-    gaps = period.select_gaps(log.events).gaps
-
-    missing = []
-    if log.unread_day >= period.since:
-        missing.append(
-            f"The log is too long, so only the events from {period.since} until some time on "
-            f"{log.unread_day} were read."
+def _describe_unread_log(month: Month, day: str) -> str:
+    if day >= str(month.start):
+        return (
+            f"The log is too long, so only the events from {month.start} until some time on {day} were read."
         )
-    elif log.unread_day:
-        missing.append(
-            f"The log is too long, so the events until some time on {log.unread_day} were not read. An edit "
-            "that is as old may be missing, or lack its author."
-        )
-    if unnamed := sum(not index.find(row.timeline).is_complete for row in rows):
-        missing.append(f"A report with names and values was not read for {format_count(unnamed, 'edit')}.")
-    if missing:
-        options = ("--since", period.since, "--until", period.until, "--format", "csv")
-        missing.append(f"For the rest, run `{format_cli_command(deployment, 'history', *options)}`.")
-    if gaps:
-        missing.append("Some events are not valid, and the next rows name their stacks.")
-    missing += month.describe_expiry()
+    return (
+        f"The log is too long, so the events until some time on {day} were not read. An edit that is as old "
+        "may be missing, or lack its author."
+    )
 
+
+def _read_histories(
+    bucket: ReportBucket, month: Month, log: RecentEvents, has_time: Callable[[], bool]
+) -> set[str] | None:
+    """Add to `log` the events that wait in the finding histories.
+
+    Returns:
+        The ids of the findings that have been live since the month or earlier. None if the time ran out.
+    """
+
+    def read(stack: StackId) -> list[str] | None:
+        history = add_pending_events(bucket, stack, log) if has_time() else None
+        if history is None:
+            return None
+        if history.destroyed_at:
+            return []
+        live = (*history.open_findings, *history.suppressed)
+        return [history.get_id(item) for item in live if item.timeline.first_seen.date() <= month.end]
+
+    found = map_concurrently(read, list(bucket.list_stacks(HISTORIES)))
+    if log.errors:
+        raise PublishError(log.errors[0])
+    log.events = {item: own for item, own in log.events.items() if item.day <= str(month.last_event_day)}
+    if None in found:
+        return None
+    return {finding_id for ids in found for finding_id in ids or ()}
+
+
+def _describe_expired_findings(deployment: str, live_ids: set[str], log: RecentEvents) -> list[str]:
+    """Return a sentence about the live findings that have no event in `log`, if there are any."""
+    expired = live_ids.difference(event.finding_id for events in log.events.values() for event in events)
+    if not expired:
+        return []
+    command = format_cli_command(deployment, "status", "--format", "csv")
+    return [
+        f"There is no row for {format_count(len(expired), 'live finding')} whose events have expired. To see "
+        f"every live finding, open {STATUS_PAGE_KEY}, or run `{command}`."
+    ]
+
+
+def _format_note(month: Month, missing: list[str]) -> str:
     note = (
-        f"This file has the edits that were live from {period.since} to {period.until} (UTC), in their state "
-        f"on {month.last_event_day}."
+        f"This file has the edits that were live from {month.start} to {month.end} (UTC), in their state on "
+        f"{month.last_event_day}."
     )
     if missing:
-        note = " ".join(["INCOMPLETE.", note, *missing])
-    return render_history_csv(rows, {}, index, gaps, bucket.get_url, note)
+        return " ".join(["INCOMPLETE.", note, *missing])
+    return note

@@ -23,9 +23,9 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.handlers.context import build_context
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.one_thread import one_thread
-from tests.support.memory.watched_stack import STATE, WatchedStack
+from tests.support.memory.watched_stack import STATE, TYPES, WatchedCloudFormationStack, WatchedStack
 from tests.support.reports.page_rows import get_text
-from write_pages.month_edits import Month
+from write_pages.month_edits import Month, render_edits
 from write_pages.month_scans import render_scans
 
 __all__ = ["one_thread"]
@@ -54,7 +54,7 @@ class Shop(WatchedStack):
         super().__init__(monkeypatch)
 
     def call(self, operation: str, request: dict[str, Any]) -> dict[str, Any]:
-        is_resource_read = operation.startswith(("GetQueueAttr", "Describe", "GetRole", "GetFunction"))
+        is_resource_read = operation.startswith(("GetQueueAttr", "DescribeSec", "GetRole", "GetFunction"))
         if self.denies_reads and is_resource_read:
             raise build_client_error("AccessDenied")
         if operation != "PutObject":
@@ -213,6 +213,97 @@ def test_unreadable_events_fail_the_month_instead_of_hiding_an_edit(shop: Shop) 
     assert shop.list_files() == []
 
 
+def test_failed_read_of_a_report_does_not_replace_a_file_with_less(shop: Shop) -> None:
+    shop.scan_at("02-10 12:00", Queue=60)
+    run_at("03-07 00:05")
+    shop.fault = "GetObject reports/"
+    with pytest.raises(PublishError, match="files of 2027-02"):
+        run_at("03-08 00:05")
+    assert shop.read("02-edits")[1]["values"] == "VisibilityTimeout: 30 -> 60"
+
+
+def test_report_of_a_newer_release_does_not_fail_the_month_without_end(shop: Shop) -> None:
+    shop.scan_at("02-10 12:00", Queue=60)
+    shop.objects |= dict.fromkeys(remove(shop, REPORTS), b'{"schemaVersion": 99}')
+    run_at("03-20 00:00")
+    assert "was not read for 1 edit" in shop.read("02-edits")[0]["title"]
+
+
+def test_denied_reports_fail_the_month_instead_of_becoming_gaps(shop: Shop) -> None:
+    shop.scan_daily([27, 28])
+    shop.denied = {key for key in shop.objects if key.startswith(REPORTS)}
+    with pytest.raises(PublishError, match="Allow s3:GetObject"):
+        run_at("03-20 00:00")
+    shop.denied.clear()
+    run_at("03-20 01:00")
+    assert shop.read("02-scans")[0]["daysWithoutSuccessfulScan"] == "none"
+
+
+def test_unreadable_history_fails_the_month_instead_of_hiding_an_edit(shop: Shop) -> None:
+    shop.scan_daily([28])
+    shop.fault = "GetObject findings/"
+    with pytest.raises(PublishError, match="files of 2027-02"):
+        run_at("03-20 00:00")
+    assert shop.list_files() == []
+
+
+def test_event_key_from_the_year_0_does_not_fail_the_month(shop: Shop) -> None:
+    shop.scan_daily([28])
+    run_at("02-28 13:00")
+    shop.objects[f"events/scan/0000-00-00/{ACCOUNT}/us-east-1/Shop/a.jsonl"] = b""
+    assert shop.read_gaps() == ("1", "none")
+
+
+def test_month_has_the_events_that_could_not_be_logged_yet(shop: Shop) -> None:
+    shop.scan_daily([1])
+    for time, is_open in (("02-20 12:00", 1), ("03-09 12:00", 0)):
+        go_to(time)
+        shop.live["Ssh"] = is_open
+        shop.scan(fault="PutObject events/")
+    run_at("03-10 00:00")
+    note, edit = shop.read("02-edits")
+    assert "INCOMPLETE" not in note["title"]
+    assert (edit["logicalId"], edit["state"]) == ("Group", "open")
+
+
+@pytest.mark.parametrize("ending", ["none", "accept", "destroy"])
+def test_first_row_tells_of_a_live_edit_whose_events_have_expired(shop: Shop, ending: str) -> None:
+    shop.scan_at("01-05 12:00", Queue=60)
+    if ending == "accept":
+        shop.accept("Queue")
+    elif ending == "destroy":
+        shop.destroy()
+    shop.scan_at("01-06 12:00")
+    remove(shop, "events/")
+    shop.scan_at("05-31 12:00")
+    shop.scan_at("06-09 12:00", Ssh=1)
+    run_at("06-10 00:00", retentionDays=90)
+    (note,) = shop.read("05-edits")
+    is_told = re.match(r"INCOMPLETE\..* no row for 1 live finding whose events have expired", note["title"])
+    assert bool(is_told) is (ending != "destroy")
+
+
+def test_edit_is_not_live_between_a_stacks_deletion_and_its_return(shop: Shop) -> None:
+    shop.scan_at("01-05 12:00", Ssh=1)
+    shop.destroy()
+    shop.scan_at("01-10 12:00")
+    shop.deploy()
+    shop.scan_at("03-03 12:00")
+    run_at("04-10 00:00", "04-10 00:05", "04-10 00:10")
+    months = (shop.read(f"{month}-edits") for month in ("01", "02", "03"))
+    found = [[row["foundAt"][:10] for row in rows if row["logicalId"]] for rows in months]
+    assert found == [["2027-01-05"], [], ["2027-03-03"]]
+    assert "INCOMPLETE" not in shop.read("02-edits")[0]["title"]
+
+
+def test_first_row_says_that_the_histories_were_not_checked(shop: Shop) -> None:
+    shop.scan_daily([28])
+    month = Month(end=date(2027, 2, 28), today=date(2027, 3, 1), retained_from=date(2026, 1, 1))
+    get_seconds = Mock(side_effect=[180, 50, 50])
+    edits = render_edits(FunctionEnvironment.load().bucket, "Driftwarden", month, get_seconds).decode()
+    assert re.search(r"INCOMPLETE\..* no time to check for edits that the log lacks\. For the rest", edits)
+
+
 def test_run_with_little_time_leaves_the_month_to_the_next(shop: Shop) -> None:
     shop.scan_daily([28])
     with pytest.raises(PublishError, match="too little time"):
@@ -250,7 +341,7 @@ def test_long_log_gives_what_fits_and_the_command_for_the_rest(
 def test_files_say_that_the_time_ran_out(shop: Shop) -> None:
     shop.scan_at("02-10 12:00", Ssh=1)
     run_at("02-28 23:58")
-    run_at("03-01 00:03", get_seconds=Mock(side_effect=[180, 180, *[10] * 9]))
+    run_at("03-01 00:03", get_seconds=Mock(side_effect=[180, 180, 180, *[10] * 9]))
     assert shop.read("02-edits")[0]["title"].startswith("INCOMPLETE. ")
     run_at("03-01 00:08", get_seconds=Mock(side_effect=[180, 180, 180, *[10] * 9]))
     note, row = shop.read("02-scans")
@@ -339,6 +430,29 @@ def test_day_on_which_every_scan_failed_is_a_gap(shop: Shop, cause: str) -> None
     scan(False, "25 12", "26 12")
     scan(True, "27 12", "28 12")
     assert shop.read_gaps() == ("5", "22 24 27 28")
+
+
+def test_resource_with_an_unknown_id_does_not_hide_that_nothing_was_read(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    class Stack(Shop, WatchedCloudFormationStack):
+        pass
+
+    go_to("02-01 00:00")
+    shop = Stack(monkeypatch)
+    resources = {
+        name: (TYPES[name], shop.physical_ids[name], values) for name, values in shop.build_template().items()
+    }
+    policy = {"PolicyName": "own", "Roles": [{"Ref": "Hidden"}], "PolicyDocument": {}}
+    shop.api.deploy(
+        "Shop", resources | {"Policy": ("AWS::IAM::Policy", "own", policy)}, parameters={"Hidden": "****"}
+    )
+    shop.scan_daily([26])
+    shop.denies_reads = True
+    shop.scan_daily([27])
+    go_to("02-28 12:00")
+    assert any("no resource can be read" in alert["subject"] for alert in shop.scan())
+    assert shop.read_gaps() == ("1", "27 28")
 
 
 def test_failure_is_a_gap_even_if_its_event_is_too_old_to_read(shop: Shop) -> None:

@@ -23,6 +23,7 @@ from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.log.recent import LogGap, RecentEvents, read_objects
 from driftwarden.findings.log.timelines import EditTimeline, build_timelines
+from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.storage.keys import GATE_LOG, SCAN_LOG, build_history_key
 from driftwarden.storage.s3 import ReportBucket
@@ -125,23 +126,30 @@ class LogReader:
             PublishError: s3:ListBucket failed.
         """
         log = RecentEvents(first_day=period.first_day)
-        map_concurrently(lambda stack: self._add_pending(log, stack), self.unlogged)
+        map_concurrently(lambda stack: add_pending_events(self.bucket, stack, log), self.unlogged)
         # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
         objects = [item for item in period.list_objects(self.bucket) if self.includes(item.stack)]
         cached = self.earlier.bodies if self.earlier else {}
         read_objects(self.bucket, objects, log, cached, self.earlier)
         return log
 
-    def _add_pending(self, log: RecentEvents, stack: StackId) -> None:
-        try:
-            stored = load_history(self.bucket, stack)
-        except PublishError as error:
-            log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
-            return
-        if stored.error:
-            problem = f"The record of earlier findings of {stack.name} {stored.error}."
-            log.add_gap(LogGap(stack, "", f"{problem} Events in {build_history_key(stack)} may be missing."))
-        for path, body in queue_events(stored.content).pending_events.items():
-            day, name = path.split("/")
-            item = LogObject(SCAN_LOG, day, stack, name)
-            log.events[item] = list(item.parse(body.encode()))
+
+def add_pending_events(bucket: ReportBucket, stack: StackId, log: RecentEvents) -> FindingHistory | None:
+    """Add the events that are queued in a stack's finding history to `log`, or else a gap.
+
+    Returns:
+        The history, or None if s3:GetObject failed.
+    """
+    try:
+        stored = load_history(bucket, stack)
+    except PublishError as error:
+        log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
+        return None
+    if stored.error:
+        problem = f"The record of earlier findings of {stack.name} {stored.error}."
+        log.add_gap(LogGap(stack, "", f"{problem} Events in {build_history_key(stack)} may be missing."))
+    for path, body in queue_events(stored.content).pending_events.items():
+        day, name = path.split("/")
+        item = LogObject(SCAN_LOG, day, stack, name)
+        log.events[item] = list(item.parse(body.encode()))
+    return stored.content
