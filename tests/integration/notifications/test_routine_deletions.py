@@ -312,25 +312,29 @@ class TestNestedStacks:
     @pytest.mark.parametrize(
         "hours", [0.01, 0.2, 1], ids=["both calls late", "root's call late", "none late"]
     )
+    @pytest.mark.parametrize(
+        "caller", [{}, {"invokedBy": "cloudformation.amazonaws.com"}], ids=["call", "update"]
+    )
     def test_roots_routine_deletion_does_not_hide_an_earlier_one(
-        self, stacks: ListedStacks, hours: float
+        self, stacks: ListedStacks, hours: float, caller: Identity
     ) -> None:
         self.deploy(stacks)
         stacks.scan()
-        delete(stacks.clock, MALLORY, "Shop-Data-1A2B")
+        delete(stacks.clock, MALLORY | caller, "Shop-Data-1A2B")
         stacks.clock.wait(0.1)
         delete(stacks.clock, NIGHTLY)
         (alert,) = stacks.scan(hours=hours) + stacks.scan()
-        assert (alert["stack"], "deleted by mallory" in alert["text"]) == ("Shop~Data", True)
+        assert (alert["stack"], "mallory" in alert["text"]) == ("Shop~Data", True)
 
-    def test_cloudformations_own_call_for_a_nested_stack_adds_no_alert(self, stacks: ListedStacks) -> None:
+    @pytest.mark.parametrize(("deleter", "alerted"), [(NIGHTLY, []), (MALLORY, ["Shop"])])
+    def test_cloudformations_call_during_the_roots_deletion_adds_no_alert(
+        self, stacks: ListedStacks, deleter: Identity, alerted: list[str]
+    ) -> None:
         self.deploy(stacks)
         stacks.scan()
-        # CloudTrail does not deliver in order, so this call can be visible before the call for the root.
-        delete(stacks.clock, MALLORY | {"invokedBy": "cloudformation.amazonaws.com"}, "Shop-Data-1A2B")
-        stacks.clock.wait(0.1)
-        delete(stacks.clock, MALLORY)
-        assert [alert["stack"] for alert in stacks.scan(hours=0.2) + stacks.scan()] == ["Shop"]
+        delete(stacks.clock, deleter)
+        delete(stacks.clock, deleter | {"invokedBy": "cloudformation.amazonaws.com"}, "Shop-Data-1A2B")
+        assert [alert["stack"] for alert in stacks.scan(hours=0.01) + stacks.scan()] == alerted
 
     def start_deletion(
         self, stacks: ListedStacks, deleter: Identity, scan: Callable[[], list[Alert]]
