@@ -4,8 +4,8 @@ An edit that was live in March may have been made in January, and its author may
 The file therefore needs the log from its start until a week after the month. If that is too much, the month's
 own events come first, and the file's first row says what is missing.
 
-The log alone can lack an edit, because its events have expired or could not be written yet. The stacks'
-finding histories show both.
+The log alone can lack an edit, because its events have expired or could not be written yet. A stack's
+finding history still has such an edit while it is live, so the file takes the edit from there.
 """
 
 from __future__ import annotations
@@ -22,13 +22,17 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.log.event import SCAN_EVENTS, FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
-from driftwarden.findings.log.period import Period, add_pending_events
+from driftwarden.findings.log.period import Period, describe_invalid_history, parse_pending_events
 from driftwarden.findings.log.recent import RecentEvents, read_objects
 from driftwarden.findings.log.report_index import ReportIndex
+from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import load_history
 from driftwarden.pages.history import list_by_severity, list_history_rows
 from driftwarden.pages.history_csv import render_history_csv
-from driftwarden.storage.keys import GATE_LOG, HISTORIES, SCAN_LOG, STATUS_PAGE_KEY
+from driftwarden.storage.keys import GATE_LOG, HISTORIES, SCAN_LOG
 from driftwarden.storage.s3 import ReportBucket
 
 LATE_DAYS: Final = timedelta(days=7)
@@ -37,6 +41,8 @@ MAX_LOG_BYTES: Final = 16 * 2**20
 """About 25,000 events. They are all in memory at once, and the function may have only 512 MB."""
 _MAX_REPORTS: Final = 10_000
 _OBJECTS_PER_BATCH: Final = 200
+
+_Events = dict[LogObject, list[FindingEvent]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,11 +106,8 @@ def render_edits(
     period = Period(str(month.start), str(month.end))
     log = RecentEvents(first_day=period.since)
     missing = _read_log(bucket, month, log, has_time=lambda: get_seconds() > total * 0.45)
-    live_ids: set[str] | None = set()
     if not missing:
-        live_ids = _read_histories(bucket, month, log, has_time=lambda: get_seconds() > total * 0.35)
-    if live_ids is None:
-        missing.append("There was no time to check for edits that the log lacks.")
+        missing = _read_histories(bucket, month, log, has_time=lambda: get_seconds() > total * 0.35)
 
     rows = [row for row in list_history_rows(log) if period.overlaps(row.timeline)]
     index = ReportIndex()
@@ -117,8 +120,6 @@ def render_edits(
     if missing:
         options = ("--since", period.since, "--until", period.until, "--format", "csv")
         missing.append(f"For the rest, run `{format_cli_command(deployment, 'history', *options)}`.")
-
-    missing += _describe_expired_findings(deployment, live_ids or set(), log)
     if gaps := period.select_gaps(log).gaps:
         missing.append("Some events are not valid, and the next rows name their stacks.")
     note = _format_note(month, missing + month.describe_expiry())
@@ -172,41 +173,53 @@ def _describe_unread_log(month: Month, day: str) -> str:
 
 def _read_histories(
     bucket: ReportBucket, month: Month, log: RecentEvents, has_time: Callable[[], bool]
-) -> set[str] | None:
-    """Add to `log` the events that wait in the finding histories.
+) -> list[str]:
+    """Add to `log` the events that only the finding histories show. Return a sentence if time ran out."""
+    logged_ids = _collect_finding_ids(log.events)
 
-    Returns:
-        The ids of the findings that have been live since the month or earlier. None if the time ran out.
-    """
-
-    def read(stack: StackId) -> list[str] | None:
-        history = add_pending_events(bucket, stack, log) if has_time() else None
-        if history is None:
+    def read(stack: StackId) -> _Events | None:
+        if not has_time():
             return None
-        if history.destroyed_at:
-            return []
-        live = (*history.open_findings, *history.suppressed)
-        return [history.get_id(item) for item in live if item.timeline.first_seen.date() <= month.end]
+        stored = load_history(bucket, stack)
+        if stored.etag is None:
+            raise bucket.build_unreadable_error(stored.key)
+        if stored.error:
+            log.add_gap(describe_invalid_history(stack, stored.error))
+        pending = parse_pending_events(stack, stored.content)
+        pending_ids = _collect_finding_ids(pending)
 
-    found = map_concurrently(read, list(bucket.list_stacks(HISTORIES)))
-    if log.errors:
-        raise PublishError(log.errors[0])
-    log.events = {item: own for item, own in log.events.items() if item.day <= str(month.last_event_day)}
+        def lacks_events(finding: TrackedFinding) -> bool:
+            finding_id = finding.get_id(stack)
+            has_events = finding_id in logged_ids or finding_id in pending_ids
+            return not has_events and finding.timeline.first_seen.date() <= month.end
+
+        return pending | _rebuild_events(stack, stored.content, lacks_events)
+
+    # Histories never expire. An older one belongs to a stack that was not scanned in the month.
+    stacks = [stack for stack, time in bucket.list_stacks(HISTORIES).items() if time.date() >= month.start]
+    found = map_concurrently(read, stacks)
+    for events in filter(None, found):
+        log.events |= {item: own for item, own in events.items() if item.day <= str(month.last_event_day)}
     if None in found:
-        return None
-    return {finding_id for ids in found for finding_id in ids or ()}
+        return ["There was no time to check for edits that the log lacks."]
+    return []
 
 
-def _describe_expired_findings(deployment: str, live_ids: set[str], log: RecentEvents) -> list[str]:
-    """Return a sentence about the live findings that have no event in `log`, if there are any."""
-    expired = live_ids.difference(event.finding_id for events in log.events.values() for event in events)
-    if not expired:
-        return []
-    command = format_cli_command(deployment, "status", "--format", "csv")
-    return [
-        f"There is no row for {format_count(len(expired), 'live finding')} whose events have expired. To see "
-        f"every live finding, open {STATUS_PAGE_KEY}, or run `{command}`."
-    ]
+def _collect_finding_ids(events: _Events) -> set[str]:
+    """The gate's events are left out, because they alone do not show that an edit is live."""
+    return {event.finding_id for own in events.values() for event in own if event.event in SCAN_EVENTS}
+
+
+def _rebuild_events(
+    stack: StackId, history: FindingHistory, selects: Callable[[TrackedFinding], bool]
+) -> _Events:
+    """Return the events that a scan would log for the selected findings, if it had never logged them."""
+    selected = {
+        "findings": list(filter(selects, history.findings)),
+        "suppressed": list(filter(selects, history.suppressed)),
+    }
+    unlogged: dict[str, object] = {"logged": {}, "pending_events": {}, "deletion": None}
+    return parse_pending_events(stack, history.model_copy(update=selected | unlogged))
 
 
 def _format_note(month: Month, missing: list[str]) -> str:

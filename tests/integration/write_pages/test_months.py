@@ -23,7 +23,7 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.handlers.context import build_context
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.one_thread import one_thread
-from tests.support.memory.watched_stack import STATE, TYPES, WatchedCloudFormationStack, WatchedStack
+from tests.support.memory.watched_stack import HISTORY, STATE, TYPES, WatchedCloudFormationStack, WatchedStack
 from tests.support.reports.page_rows import get_text
 from write_pages.month_edits import Month, render_edits
 from write_pages.month_scans import render_scans
@@ -153,13 +153,14 @@ def test_new_deployment_claims_nothing_about_earlier_months(shop: Shop) -> None:
 
 
 def test_event_that_is_seven_days_late_is_added_and_then_the_files_are_final(shop: Shop) -> None:
-    shop.scan_at("02-28 23:50", Ssh=1)
-    late = remove(shop, "events/")
+    shop.scan_at("02-27 12:00", Ssh=1)
+    shop.scan_at("02-28 23:50", Ssh=0)
+    late = remove(shop, "events/scan/2027-02-28/")
     run_at("03-01 00:00", "03-01 12:00", "03-07 00:00")
-    assert len(shop.read("02-edits")) == 1
+    assert shop.read("02-edits")[1]["state"] == "open"
     shop.objects |= late
     run_at("03-08 00:00", "03-09 00:00")
-    assert len(shop.read("02-edits")) == 2
+    assert shop.read("02-edits")[1]["state"] == "ended"
     assert shop.writes.count(f"{MONTHS}2027-02-edits.csv") == 3
 
 
@@ -239,9 +240,13 @@ def test_denied_reports_fail_the_month_instead_of_becoming_gaps(shop: Shop) -> N
     assert shop.read("02-scans")[0]["daysWithoutSuccessfulScan"] == "none"
 
 
-def test_unreadable_history_fails_the_month_instead_of_hiding_an_edit(shop: Shop) -> None:
+@pytest.mark.parametrize("is_denied", [False, True])
+def test_unreadable_history_fails_the_month_instead_of_hiding_an_edit(shop: Shop, *, is_denied: bool) -> None:
     shop.scan_daily([28])
-    shop.fault = "GetObject findings/"
+    if is_denied:
+        shop.denied = {HISTORY}
+    else:
+        shop.fault = "GetObject findings/"
     with pytest.raises(PublishError, match="files of 2027-02"):
         run_at("03-20 00:00")
     assert shop.list_files() == []
@@ -264,23 +269,56 @@ def test_month_has_the_events_that_could_not_be_logged_yet(shop: Shop) -> None:
     note, edit = shop.read("02-edits")
     assert "INCOMPLETE" not in note["title"]
     assert (edit["logicalId"], edit["state"]) == ("Group", "open")
+    assert re.fullmatch(r"2027-02-20T12:00:00Z found by a scan[^|]*", edit["timeline"])
 
 
-@pytest.mark.parametrize("ending", ["none", "accept", "destroy"])
-def test_first_row_tells_of_a_live_edit_whose_events_have_expired(shop: Shop, ending: str) -> None:
+@pytest.mark.parametrize("state", ["open", "accepted"])
+def test_live_edit_keeps_its_row_after_its_events_have_expired(shop: Shop, state: str) -> None:
     shop.scan_at("01-05 12:00", Queue=60)
-    if ending == "accept":
+    if state == "accepted":
         shop.accept("Queue")
-    elif ending == "destroy":
-        shop.destroy()
     shop.scan_at("01-06 12:00")
     remove(shop, "events/")
+    remove(shop, "reports/")
     shop.scan_at("05-31 12:00")
     shop.scan_at("06-09 12:00", Ssh=1)
     run_at("06-10 00:00", retentionDays=90)
+    note, edit = shop.read("05-edits")
+    assert "INCOMPLETE" not in note["title"]
+    assert (edit["foundAt"], edit["state"]) == ("2027-01-05T12:00:00Z", state)
+    assert edit["values"] == "VisibilityTimeout: 30 -> 60"
+
+
+def test_request_that_outlives_an_edits_events_does_not_hide_the_edit(shop: Shop) -> None:
+    shop.scan_at("01-05 12:00", Ssh=1)
+    (opened,) = remove(shop, "events/").values()
+    request = json.loads(opened) | {"event": "requested", "occurredAt": "2027-03-20T12:00:00Z"}
+    shop.objects[f"events/gate/2027-03-20/{ACCOUNT}/us-east-1/Shop/a.jsonl"] = json.dumps(request).encode()
+    shop.scan_at("05-31 12:00")
+    run_at("06-10 00:00", retentionDays=90)
+    _, edit = shop.read("05-edits")
+    assert (edit["state"], "revert requested" in edit["timeline"]) == ("open", True)
+
+
+@pytest.mark.parametrize("is_deleted", [True, False], ids=["deleted", "no longer watched"])
+def test_expired_edit_of_a_former_stack_has_no_row(shop: Shop, *, is_deleted: bool) -> None:
+    shop.scan_at("01-05 12:00", Ssh=1)
+    if is_deleted:
+        shop.destroy()
+        shop.scan_at("01-06 12:00", "05-31 12:00")
+    remove(shop, "events/")
+    run_at("06-10 00:00", retentionDays=90)
     (note,) = shop.read("05-edits")
-    is_told = re.match(r"INCOMPLETE\..* no row for 1 live finding whose events have expired", note["title"])
-    assert bool(is_told) is (ending != "destroy")
+    assert "INCOMPLETE" not in note["title"]
+
+
+def test_first_rows_name_a_corrupt_history(shop: Shop) -> None:
+    shop.scan_daily([28])
+    shop.objects[HISTORY] = b"planted-secret"
+    run_at("03-20 00:00")
+    note, invalid = shop.read("02-edits")
+    assert (note["title"][:11], invalid["stack"], invalid["state"]) == ("INCOMPLETE.", "Shop", "invalid")
+    assert "planted-secret" not in invalid["title"]
 
 
 def test_edit_is_not_live_between_a_stacks_deletion_and_its_return(shop: Shop) -> None:
@@ -432,8 +470,20 @@ def test_day_on_which_every_scan_failed_is_a_gap(shop: Shop, cause: str) -> None
     assert shop.read_gaps() == ("5", "22 24 27 28")
 
 
-def test_resource_with_an_unknown_id_does_not_hide_that_nothing_was_read(
-    monkeypatch: pytest.MonkeyPatch,
+@pytest.mark.parametrize(
+    "other",
+    [
+        (
+            "AWS::IAM::Policy",
+            "own",
+            {"PolicyName": "own", "Roles": [{"Ref": "Hidden"}], "PolicyDocument": {}},
+        ),
+        ("AWS::CloudFormation::WaitConditionHandle", "handle", {}),
+    ],
+    ids=["unknown id", "nothing to read"],
+)
+def test_resource_that_needs_no_request_does_not_hide_that_nothing_was_read(
+    monkeypatch: pytest.MonkeyPatch, other: tuple[str, str, dict[str, Any]]
 ) -> None:
     class Stack(Shop, WatchedCloudFormationStack):
         pass
@@ -443,10 +493,7 @@ def test_resource_with_an_unknown_id_does_not_hide_that_nothing_was_read(
     resources = {
         name: (TYPES[name], shop.physical_ids[name], values) for name, values in shop.build_template().items()
     }
-    policy = {"PolicyName": "own", "Roles": [{"Ref": "Hidden"}], "PolicyDocument": {}}
-    shop.api.deploy(
-        "Shop", resources | {"Policy": ("AWS::IAM::Policy", "own", policy)}, parameters={"Hidden": "****"}
-    )
+    shop.api.deploy("Shop", resources | {"Other": other}, parameters={"Hidden": "****"})
     shop.scan_daily([26])
     shop.denies_reads = True
     shop.scan_daily([27])

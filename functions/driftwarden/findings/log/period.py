@@ -18,7 +18,9 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import StackId
+from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.log.description import sort_events
+from driftwarden.findings.log.event import FindingEvent
 from driftwarden.findings.log.objects import LogObject, list_log
 from driftwarden.findings.log.outbox import queue_events
 from driftwarden.findings.log.recent import LogGap, RecentEvents, read_objects
@@ -126,30 +128,35 @@ class LogReader:
             PublishError: s3:ListBucket failed.
         """
         log = RecentEvents(first_day=period.first_day)
-        map_concurrently(lambda stack: add_pending_events(self.bucket, stack, log), self.unlogged)
+        map_concurrently(lambda stack: self._add_pending(log, stack), self.unlogged)
         # Listed last, so that an event which a scan moves to the log meanwhile is not missed.
         objects = [item for item in period.list_objects(self.bucket) if self.includes(item.stack)]
         cached = self.earlier.bodies if self.earlier else {}
         read_objects(self.bucket, objects, log, cached, self.earlier)
         return log
 
+    def _add_pending(self, log: RecentEvents, stack: StackId) -> None:
+        try:
+            stored = load_history(self.bucket, stack)
+        except PublishError as error:
+            log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
+            return
+        if stored.error:
+            log.add_gap(describe_invalid_history(stack, stored.error))
+        log.events |= parse_pending_events(stack, stored.content)
 
-def add_pending_events(bucket: ReportBucket, stack: StackId, log: RecentEvents) -> FindingHistory | None:
-    """Add the events that are queued in a stack's finding history to `log`, or else a gap.
 
-    Returns:
-        The history, or None if s3:GetObject failed.
-    """
-    try:
-        stored = load_history(bucket, stack)
-    except PublishError as error:
-        log.add_gap(LogGap(stack, "", str(error), is_failed_read=True))
-        return None
-    if stored.error:
-        problem = f"The record of earlier findings of {stack.name} {stored.error}."
-        log.add_gap(LogGap(stack, "", f"{problem} Events in {build_history_key(stack)} may be missing."))
-    for path, body in queue_events(stored.content).pending_events.items():
+def describe_invalid_history(stack: StackId, error: InvalidObjectError) -> LogGap:
+    """Return the gap that a corrupt or outdated finding history leaves in the log."""
+    problem = f"The record of earlier findings of {stack.name} {error}."
+    return LogGap(stack, "", f"{problem} Events in {build_history_key(stack)} may be missing.")
+
+
+def parse_pending_events(stack: StackId, history: FindingHistory) -> dict[LogObject, list[FindingEvent]]:
+    """Return the events of a finding history that the log may lack, by the object that they will become."""
+    events = {}
+    for path, body in queue_events(history).pending_events.items():
         day, name = path.split("/")
         item = LogObject(SCAN_LOG, day, stack, name)
-        log.events[item] = list(item.parse(body.encode()))
-    return stored.content
+        events[item] = list(item.parse(body.encode()))
+    return events
