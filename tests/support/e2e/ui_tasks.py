@@ -5,6 +5,9 @@ from __future__ import annotations
 import csv
 import json
 import re
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
 
 from flask import Flask, request
@@ -15,6 +18,7 @@ from scripts.emulator.edits import EDITS
 from scripts.emulator.event_history import BOB
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD
 from scripts.emulator.server import Emulator
+from scripts.polling import poll
 from tests.support.cli.printed_commands import find_command
 from tests.support.e2e.gate import GateDriver, PendingRun
 from tests.support.e2e.ui import PersonalRole, serve_app
@@ -55,7 +59,8 @@ def respond_in_browser(gate: GateDriver, member: Emulator, browser: Browser) -> 
         _approve_own_request(page)
         command = find_command(gate.render_notification("approvalRequested", first), "ui")
         with approver.open_ui(browser, command) as approver_page:
-            _decide(approver_page, "Reject", "wait for the import")
+            with _await_next_scan(gate, member):
+                _decide(approver_page, "Reject", "wait for the import")
             gate.wait_for_execution(first.execution)
             assert "wait for the import" in gate.render_notification("rejected", first)
             assert _get_timeout(member) == "300"
@@ -73,6 +78,23 @@ def respond_in_browser(gate: GateDriver, member: Emulator, browser: Browser) -> 
         _read_history(page)
         _follow_author(page)
         _export_history(page)
+
+
+@contextmanager
+def _await_next_scan(gate: GateDriver, member: Emulator) -> Iterator[None]:
+    """Wait for the scan of Shop that the block starts in the background, and for the following second.
+
+    CloudTrail's times have only seconds. A write in the second in which a scan started may precede that scan,
+    so its caller is not named as the author of what the next scan finds.
+    """
+
+    def get_scan_id() -> str:
+        return str(gate.deployment.get_latest_report("Shop", account=member.account)["scanId"])
+
+    earlier = get_scan_id()
+    yield
+    assert poll(lambda: get_scan_id() != earlier, 300)
+    time.sleep(1)
 
 
 def _edit_shop(gate: GateDriver, member: Emulator) -> str:
