@@ -324,7 +324,7 @@ class TestNestedStacks:
         stacks.clock.wait(0.1)
         delete(stacks.clock, NIGHTLY)
         (alert,) = stacks.scan(hours=hours) + stacks.scan()
-        assert (alert["stack"], "mallory" in alert["text"]) == ("Shop~Data", True)
+        assert (alert["stack"], "deleted by mallory" in alert["text"]) == ("Shop~Data", True)
 
     @pytest.mark.parametrize(("deleter", "alerted"), [(NIGHTLY, []), (MALLORY, ["Shop"])])
     def test_cloudformations_call_during_the_roots_deletion_adds_no_alert(
