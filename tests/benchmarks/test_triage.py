@@ -40,7 +40,7 @@ PARTS: Final[tuple[tuple[str, Any, str], ...]] = (
     ("snapshot", SnapshotStore, "save"),
     ("history", StoredFacts, "load"),
     ("history", StoredFacts, "update"),
-    ("history", storage, "apply_scan"),
+    ("history", storage, "advance_history"),
     ("history", storage, "_add_history"),
     ("attribution", AuthorFinder, "find"),
     ("delivery", sinks, "export_findings"),

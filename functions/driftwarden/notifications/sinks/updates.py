@@ -11,7 +11,7 @@ incomplete scan, and has no resource.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
@@ -96,7 +96,9 @@ def _classify_change(finding: TrackedFinding, *, was_open: bool) -> UpdateKind:
     return "resolved"
 
 
-def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints]) -> FindingHistory:
+def mark_delivered(
+    history: FindingHistory, delivered: Mapping[str, Fingerprints], unsaved: Iterable[TrackedFinding] = ()
+) -> FindingHistory:
     """Return a copy of the finding history that records what each sink, such as EventBridge, has received.
 
     A fingerprint is a short text for the state in which a finding was sent. Storing it keeps the next scan
@@ -105,10 +107,11 @@ def mark_delivered(history: FindingHistory, delivered: Mapping[str, Fingerprints
     Args:
         history: The history to copy.
         delivered: Fingerprints by sink name, then by finding key.
+        unsaved: The findings that the history is about to get back, because a scan could not save them.
     """
     if not any(delivered.values()):
         return history
-    keys = {finding.key for finding in history.findings}
+    keys = {finding.key for finding in (*history.findings, *unsaved)}
     sinks = dict(history.sent.sinks)
     for name, new in delivered.items():
         fingerprints = {**sinks.get(name, {}), **new}
