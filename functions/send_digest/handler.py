@@ -10,7 +10,7 @@ from pydantic import AwareDatetime, ValidationError
 from driftwarden.core.errors import ConfigurationError, PublishError
 from driftwarden.core.formatting.names import truncate_list
 from driftwarden.core.json_model import JsonModel
-from driftwarden.notifications.digest.lines import label_stacks
+from driftwarden.core.stacks import label_stacks
 from driftwarden.notifications.digest.state import DigestStateStore
 from driftwarden.storage.keys import DIGEST_STATE_KEY
 from runtime.environment import format_validation_error

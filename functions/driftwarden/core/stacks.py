@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
+from driftwarden.core.grouping import group_by
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 
 _CLOUDFORMATION_QUALIFIER: Final = "cfn."
@@ -127,6 +129,25 @@ class StackId:
         if self.account:
             text += f" of account {self.account}"
         return text
+
+
+def label_stacks(stacks: Iterable[StackId]) -> dict[StackId, str]:
+    """Return the name to show for each stack, with its account or region if the name alone is ambiguous.
+
+    For example, `Shop 111122223333` if another account has a Shop in the same region.
+    """
+    labels = {}
+    for name, namesakes in group_by(stacks, lambda stack: stack.name).items():
+        has_several_accounts = len({stack.account for stack in namesakes}) > 1
+        has_several_regions = len({stack.region for stack in namesakes}) > 1
+        for stack in namesakes:
+            words = [name]
+            if has_several_accounts:
+                words.append(stack.account)
+            if has_several_regions:
+                words.append(stack.region)
+            labels[stack] = " ".join(words)
+    return labels
 
 
 class StackFieldsMixin:

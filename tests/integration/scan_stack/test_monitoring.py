@@ -13,7 +13,7 @@ import boto3
 import pytest
 
 from driftwarden.core.errors import StateNotFound
-from driftwarden.notifications.sinks import sns
+from driftwarden.notifications.publish import sns
 from tests.support.handlers.scan_results import CLEAN, DRIFTED
 from tests.support.handlers.scanner import HEARTBEAT_URL, ScannerHarness
 from tests.support.memory.memory_aws import build_client_error

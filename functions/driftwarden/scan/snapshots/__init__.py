@@ -41,6 +41,8 @@ Both load the hashes of known secrets (`storage/secret_hashes.py`), and then run
 5. Record what the next scan needs (`values/updates.py`, `open_findings/acceptances.py`,
    `values/correct_values.py`, `values/edit_defaults.py`).
 
+A scan without a snapshot takes only the steps in `without_snapshot.py`.
+
 Each folder imports only those below it. In names, "deploy" means a stack update and "hidden" means unknown.
 
     deploys/        Looks for indications that a stack update, even a failed one, set a value.

@@ -25,11 +25,12 @@ from driftwarden.scan.resource.costly_reads import complete_abridged_reads
 from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
-from driftwarden.scan.snapshots.diff import SnapshotDiffer, check_without_snapshot
+from driftwarden.scan.snapshots.diff import SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.storage.document import StackSnapshot, parse_snapshot
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes, decrypt_key
 from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
+from driftwarden.scan.snapshots.without_snapshot import check_without_snapshot
 from driftwarden.storage.keys import build_snapshot_backup_key, build_snapshot_key
 from driftwarden.storage.s3 import AWS_ERRORS, ReportBucket
 

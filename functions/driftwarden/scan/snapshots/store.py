@@ -39,7 +39,7 @@ from driftwarden.scan.resource.hashing import create_hasher
 from driftwarden.scan.resource.result import ResourceScanResult
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_relatives
-from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer, check_without_snapshot
+from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
 from driftwarden.scan.snapshots.open_findings.key_changes import repeat_unchecked_values, restore_hashes
@@ -48,6 +48,7 @@ from driftwarden.scan.snapshots.storage.document import ResourceSnapshot, StackS
 from driftwarden.scan.snapshots.storage.hash_key import HashKey
 from driftwarden.scan.snapshots.storage.secret_hashes import SecretHashes
 from driftwarden.scan.snapshots.values.deploy_snapshots import follow_resources
+from driftwarden.scan.snapshots.without_snapshot import check_without_snapshot
 from driftwarden.storage.s3 import ReportBucket
 
 log = logging.getLogger(__name__)
