@@ -1,4 +1,4 @@
-"""One row for each condition of `decide`. `test_policy.py` follows findings over time."""
+"""One row for each condition of `triage`. `test_rules.py` follows findings over time."""
 
 from __future__ import annotations
 
