@@ -19,12 +19,11 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import as_is
 from scripts.generate.service_models import find_shape, get_operation_model, load_paginators
 from tests.support.resources.declarations import (
-    UNLISTED_IAM_ACTIONS,
+    assert_iam_action_exists,
     find_unknown_fields,
     get_result_shape,
     get_service,
     iter_strings,
-    load_iam_actions,
     load_schema_properties,
     resolves,
 )
@@ -249,5 +248,4 @@ def test_error_codes_are_exact(spec: ResourceType) -> None:
 def test_every_permission_exists(spec: ResourceType) -> None:
     for call in list_calls(spec):
         action = call.action or get_iam_action(get_service(spec, call), call.operation)
-        listed = action.lower() in load_iam_actions() or action in UNLISTED_IAM_ACTIONS
-        assert listed, f"{call.operation}: there is no IAM action {action}"
+        assert_iam_action_exists(action)

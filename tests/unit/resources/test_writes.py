@@ -23,10 +23,9 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
 from scripts.generate.service_models import find_shape, get_operation_model
 from tests.support.resources.declarations import (
-    UNLISTED_IAM_ACTIONS,
+    assert_iam_action_exists,
     find_unknown_fields,
     iter_strings,
-    load_iam_actions,
     load_schema_properties,
     resolves,
 )
@@ -92,8 +91,7 @@ def test_operations_and_iam_actions_exist(spec: ResourceType) -> None:
             service = entry.service or spec.service
             get_operation_model(service, entry.operation)
             action = entry.action or get_iam_action(service, entry.operation)
-            listed = action.lower() in load_iam_actions() or action in UNLISTED_IAM_ACTIONS
-            assert listed, f"{entry.operation}: there is no IAM action {action}"
+            assert_iam_action_exists(action)
 
 
 @each_writable

@@ -22,6 +22,7 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.notifications.dedup.updates import list_updates
+from driftwarden.notifications.incidents import build_incident
 from driftwarden.notifications.model.situation import SenderKind, Situation
 from driftwarden.notifications.model.update import Route, Update
 from driftwarden.notifications.model.verdict import Hold
@@ -318,7 +319,9 @@ def test_decision(steps: list[Step]) -> None:
             quiet = [*decision.silent, *decision.for_digest]
             sent = record_authors(state.sent, decision.messages, quiet, now, list(SeverityLevel))
             sent = record_messages(sent, decision.messages, now)
-            state = state.model_copy(update={"sent": sent})
+            paged = (message for message in decision.messages if message.incident)
+            incidents = {item.incident: build_incident(item, now, is_pending=False) for item in paged}
+            state = state.model_copy(update={"sent": sent}).add_incidents(incidents)
 
 
 def test_each_hold_has_a_case() -> None:

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import pytest
-from policy_sentry.querying.all import get_all_actions
 
 from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES, list_write_actions
 from driftwarden.resources.registry import list_types
+from tests.support.resources.declarations import assert_iam_action_exists
 
 TYPES = [declared.name for declared in list_types()]
 
 
 def test_every_action_of_every_type_exists_and_none_is_a_pattern() -> None:
-    known = {action.lower() for action in get_all_actions()}
     derived = list_write_actions(TYPES)
     assert derived
-    assert not [action for action in derived if "*" in action or action.lower() not in known]
+    for action in derived:
+        assert_iam_action_exists(action)
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 SHOP = StackRef("Shop", "us-east-1", SourceKind.CDKD)
 SECRET = "tr0ub4dor-and-3"
 REFERENCE = "{{resolve:secretsmanager:db}}"
-PACKAGE_ROOT = Path(store.__file__).parents[1]
+PACKAGE_ROOT = Path(store.__file__).parents[2]
 
 
 def make_environment(**values: Any) -> dict[str, Any]:
