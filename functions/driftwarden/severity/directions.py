@@ -26,6 +26,11 @@ def widens_filter(leaf: LeafChange, _declared: Properties) -> bool:
     return (leaf.is_cleared and not is_in_alternative) or is_narrower(leaf.after, leaf.before)
 
 
+def is_in_new_notification(leaf: LeafChange, _declared: Properties) -> bool:
+    """Match the filter of a bucket notification that is new as a whole, so that no event is lost."""
+    return leaf.addition_path is not None and "Filter" not in leaf.addition_path
+
+
 def removes_alternative(leaf: LeafChange, _declared: Properties) -> bool:
     """Match a list that loses a value and keeps others."""
     return leaf.path[-1] == "*" and not leaf.is_cleared

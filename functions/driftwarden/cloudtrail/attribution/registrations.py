@@ -10,7 +10,12 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from driftwarden.cloudtrail.attribution.operations import TrailRecord, get_field, get_operation_name
+from driftwarden.cloudtrail.attribution.operations import (
+    TrailRecord,
+    get_field,
+    get_operation_name,
+    is_invoked_by,
+)
 from driftwarden.cloudtrail.attribution.written_values import find_written_value, index_fields
 from driftwarden.core.model import PropertyPath
 from driftwarden.resources.spec.types import ResourceType
@@ -23,12 +28,15 @@ class ResourceRevision(NamedTuple):
 
     Attributes:
         name: Its ARN, or `FAMILY:NUMBER`.
-        is_implicit: The request named only the family, so its caller did not choose the revision.
+        is_implicit: The request named only the family or a task set, so its caller may not have chosen the
+            revision.
+        is_from_codedeploy: CodeDeploy made the request, on behalf of whoever started a deployment.
         registered_by: See `LoggedValue`.
     """
 
     name: str
     is_implicit: bool
+    is_from_codedeploy: bool
     registered_by: tuple[str, str]
 
     def find_registration(self, trail_records: Iterable[TrailRecord]) -> TrailRecord | None:
@@ -65,7 +73,9 @@ def find_revision(
             name = str(find_written_value(trail_record, fields, declaration, path))
             requested = get_field(trail_record, *logged.field.split("."))
             if _REVISION.fullmatch(name):
-                return ResourceRevision(name, not _REVISION.fullmatch(requested), logged.registered_by)
+                is_implicit = not _REVISION.fullmatch(requested)
+                is_from_codedeploy = is_invoked_by(trail_record, "codedeploy")
+                return ResourceRevision(name, is_implicit, is_from_codedeploy, logged.registered_by)
     return None
 
 

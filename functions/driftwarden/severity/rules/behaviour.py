@@ -205,6 +205,15 @@ RULES: Final = (
         title="events are redirected or dropped",
         untrue_for=directions.widens_filter,
     ),
+    BuiltinRule(  # It comes before the next rule, whose path contains the filter.
+        id="B-TARGET",
+        types="S3::Bucket",
+        paths="NotificationConfiguration.*Configurations.*.Filter",
+        when=triggers.undirected(triggers.becomes_set, "filters cannot be ranked"),
+        level=SeverityLevel.HIGH,
+        title="a new filter may drop events",
+        untrue_for=directions.is_in_new_notification,
+    ),
     BuiltinRule(
         id="B-TARGET",
         types="Events::Rule S3::Bucket DynamoDB::GlobalTable ECR::ReplicationConfiguration "
