@@ -311,6 +311,18 @@ def test_text_that_looks_like_another_type_stays_text(shop: Shop) -> None:
     assert worker["Properties"]["Environment"] == {"Variables": added}
 
 
+@needs_sam
+def test_web_function_with_local_code_does_not_stop_a_patch(shop: Shop) -> None:
+    """The translator expands this type from version 1.115, and then rejects a local path."""
+    lines = "FunctionName: site", "Runtime: nodejs24.x", "AuthType: IamAuth", "CodeUri: src/"
+    site = declare("Site", "Serverless::WebFunction", *lines)
+    stack = shop.deploy(site, queue("DelaySeconds: 5"), head=SAM)
+    assert "src/" not in str(stack.template)
+    shop.edit("Jobs", {"DelaySeconds": 9})
+    shop.keep()
+    assert FILE.read_text() == SAM + "Resources:\n" + site + queue("DelaySeconds: 9")
+
+
 def test_added_child_is_refused(account: Account, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     sns = account.client("sns")

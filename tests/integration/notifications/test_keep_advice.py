@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from tests.support.memory.fixtures import memory_environment  # noqa: F401
@@ -46,3 +48,17 @@ def test_alert_warns_of_an_added_outbound_rule_but_not_of_a_removed_rule(
     assert group.scan(declared) == []
     assert group.scan(one)
     assert ("removes its default elements" in " ".join(group.email.split())) == is_first
+
+
+@pytest.mark.parametrize(
+    ("edit", "is_advised"),
+    [({"LaunchTemplateData": {"ImageId": "ami-0c2d"}}, True), ({"VersionDescription": "second"}, False)],
+)
+def test_alert_says_that_instances_keep_an_edit_of_their_launch_template(
+    monkeypatch: pytest.MonkeyPatch, edit: dict[str, Any], *, is_advised: bool
+) -> None:
+    declared = {"LaunchTemplateData": {"ImageId": "ami-0a1b"}, "VersionDescription": "first"}
+    template = SingleResource(monkeypatch, "AWS::EC2::LaunchTemplate", declared)
+    assert template.scan(declared) == []
+    assert template.scan(declared | edit)
+    assert ("also replace the instances" in " ".join(template.email.split())) is is_advised

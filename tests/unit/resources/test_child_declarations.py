@@ -88,6 +88,15 @@ _EBS_GRANT = {
     "GranteePrincipal": f"arn:aws:sts::{ACCOUNT}:assumed-role/aws:ec2-infrastructure/i-1",
     "Constraints": {"EncryptionContextSubset": {"aws:ebs:id": "vol-1"}},
 }
+_LINKED_ROLE = f"arn:aws:iam::{ACCOUNT}:role/aws-service-role/eks.amazonaws.com/AWSServiceRoleForAmazonEKS"
+_IMITATIONS = [
+    f"arn:aws:iam::999999999999:role/a::{ACCOUNT}:role/aws-service-role/b",
+    f"arn:aws:iam::999999999999:role/a:{ACCOUNT}:aws:ec2-infrastructure:/b",
+    f"arn:aws:iam::{ACCOUNT}:role/a::{ACCOUNT}:role/aws-service-role/b",
+    f"arn:aws:iam::{ACCOUNT}:role/aws:ec2-infrastructure/b",
+    f"arn:aws:iam::{ACCOUNT}:role/a:assumed-role/b",
+]
+"""Ordinary roles whose paths contain parts of the ARNs of AWS's own roles."""
 _LOG_DELIVERY = {
     "Sid": "AWSLogDeliveryWrite",
     "Action": "s3:PutObject",
@@ -119,6 +128,17 @@ _DEFINED = {
             {"Constraints": {}},
         ),
         ("KMS::Key Grants", _EBS_GRANT, {"GranteePrincipal": "arn:aws:sts::999999999999:assumed-role/a/b"}),
+        *(("KMS::Key Grants", _EBS_GRANT, {"GranteePrincipal": arn}) for arn in _IMITATIONS),
+        ("KMS::Key Grants", {"GranteePrincipal": _LINKED_ROLE}, {"GranteePrincipal": _IMITATIONS[0]}),
+        (
+            "KMS::Key Grants",
+            {"GranteePrincipal": f"{ACCOUNT}:aws:ec2-infrastructure:i-1"},
+            {"GranteePrincipal": "999999999999:aws:ec2-infrastructure:i-1"},
+        ),
+        *(
+            ("EKS::Cluster AccessEntries", {"principalArn": _LINKED_ROLE}, {"principalArn": arn})
+            for arn in _IMITATIONS
+        ),
         (
             "KMS::Key Grants",
             {"GranteePrincipal": "rds.us-east-1.amazonaws.com"},

@@ -113,6 +113,56 @@ def test_registration_does_not_make_an_incomplete_history_complete() -> None:
     assert finder.find_new("Web", ("TaskDefinition",), FAMILY + "web:7").has_gaps
 
 
+BY_CODEDEPLOY = {"invokedBy": "codedeploy.amazonaws.com"}
+
+
+def switch_task_set(role: str, created: str, **identity: str) -> list[Record]:
+    """Return the records of a blue/green release of `web:7`, which takes effect at 11:40."""
+    service = {"cluster": "shop", "service": "web"}
+    response = {"taskSet": {"id": "ecs-svc/7", "taskDefinition": FAMILY + "web:7"}}
+    create = build_record("ecs", "CreateTaskSet", service | {"taskDefinition": FAMILY + "web:7"}, response)
+    switch = build_record(
+        "ecs", "UpdateServicePrimaryTaskSet", service | {"primaryTaskSet": "ecs-svc/7"}, response
+    )
+    return [sign(switch, role, "11:40", **identity), sign(create, role, created, **identity)]
+
+
+def look_up_revision(*trail_records: Record) -> Author:
+    finder = FakeCloudTrail(*trail_records).create_finder(SERVICE, SINCE)
+    return finder.find_new("Web", ("TaskDefinition",), FAMILY + "web:7")
+
+
+@table(
+    "registered, created",
+    {
+        "since the last scan": ("11:20", "11:30"),
+        "registered before the last scan": ("08:00", "11:30"),
+        "started before the last scan": ("08:00", "08:10"),
+    },
+)
+def test_author_of_a_codedeploy_release_registered_its_revision(registered: str, created: str) -> None:
+    release = switch_task_set("CodeDeploy", created, **BY_CODEDEPLOY)
+    author = look_up_revision(*release, register("web:7", "Release", registered))
+    assert (list_roles(author), author.confirmed_role) == (["Release"], "Release")
+
+
+def test_codedeploy_is_named_if_no_registration_is_found() -> None:
+    author = look_up_revision(*switch_task_set("CodeDeploy", "11:30", **BY_CODEDEPLOY))
+    assert list_roles(author) == ["CodeDeploy"]
+
+
+def test_codedeploy_release_names_whose_revision_it_may_have_copied() -> None:
+    release = switch_task_set("CodeDeploy", "11:30", **BY_CODEDEPLOY)
+    author = look_up_revision(*release, register("web:7", "Release"), register("web:6", "Admin", "11:10"))
+    assert (list_roles(author), author.confirmed_role) == (["Release", "Admin"], "")
+
+
+@table("role, confirmed", {"the pipeline": ("Release", "Release"), "someone else": ("Admin", "")})
+def test_caller_who_switches_a_task_set_directly_is_named(role: str, confirmed: str) -> None:
+    author = look_up_revision(*switch_task_set(role, "11:30"), register("web:7", "Release"))
+    assert (set(list_roles(author)), author.confirmed_role) == ({role, "Release"}, confirmed)
+
+
 BY_STACK = {"invokedBy": "cloudformation.amazonaws.com"}
 
 

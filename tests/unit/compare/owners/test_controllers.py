@@ -92,8 +92,6 @@ GROUP_NIGHT = {"AutoScaling::ScheduledAction": {"AutoScalingGroupName": "app", "
 TARGET, BOUNDS = "ApplicationAutoScaling::ScalableTarget", {"MinCapacity": 2, "MaxCapacity": 9}
 ASG, RULE, DB = "AutoScaling::AutoScalingGroup", "ElasticLoadBalancingV2::ListenerRule", "RDS::DBInstance"
 
-CANARY = {"CodeDeploy::DeploymentGroup": {"DeploymentConfigName": "CodeDeployDefault.LambdaAllAtOnce"}}
-
 
 def build_bucket_policy(*log_actions: str, account: str = ACCOUNT) -> dict[str, Any]:
     own = {"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteBucket", "Resource": "arn:aws:s3:::app"}
@@ -108,17 +106,6 @@ def build_bucket_policy(*log_actions: str, account: str = ACCOUNT) -> dict[str, 
 
 
 CASES = {
-    "released function version": Case("Lambda::Alias", "FunctionVersion", "9", "10", "8", siblings=CANARY),
-    "canary weight": Case(
-        "Lambda::Alias",
-        "RoutingConfig",
-        {},
-        {"AdditionalVersionWeights": [{"FunctionVersion": "10", "FunctionWeight": 0.1}]},
-        {"AdditionalVersionWeights": [{"FunctionVersion": "8", "FunctionWeight": 0.1}]},
-        settings={"FunctionVersion": "9"},
-        siblings=CANARY,
-        declared=False,
-    ),
     "flow log delivery": Case(
         "S3::BucketPolicy",
         "PolicyDocument",
@@ -158,14 +145,6 @@ CASES = {
         [{"TargetGroupArn": GROUP("green")}],
         [{"TargetGroupArn": GROUP("third")}],
         siblings=CODEDEPLOY,
-    ),
-    "released revision": Case(
-        "ECS::Service",
-        "TaskDefinition",
-        "web:1",
-        "web:8",
-        "miner:1",
-        {"DeploymentController": {"Type": "CODE_DEPLOY"}},
     ),
     "daemon": Case(
         "ECS::Service", "DesiredCount", 2, 7, None, {"SchedulingStrategy": "DAEMON"}, declared=False
