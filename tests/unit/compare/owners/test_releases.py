@@ -52,7 +52,7 @@ def scan_service(controller: str, declared: str, own: list[str], live: str, capt
     context = ComparisonContext(region=REGION, account_id=ACCOUNT, stack="Shop", siblings=tasks)
     actual = settings | {"TaskDefinition": REVISION(live)}
     record, baseline = apply_controllers(service, service.baseline, actual, context)
-    return [change.expected for change in compare(record, baseline, actual, context).changes]
+    return [str(change.expected) for change in compare(record, baseline, actual, context).changes]
 
 
 @pytest.mark.parametrize("controller", ["CODE_DEPLOY", "EXTERNAL"])
