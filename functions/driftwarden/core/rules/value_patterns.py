@@ -9,11 +9,14 @@ from typing import Any
 from driftwarden.core.formatting.paths import matches_segment, parse_pattern
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, PropertyPath
+from driftwarden.core.unknown_values import to_plain_masks
 
 
 def matches_scalar(pattern: Any, value: Any) -> bool:
-    """Compare two scalars as text. In the pattern, `*` is a wildcard."""
-    return matches_segment(parse_pattern(_to_text(pattern)), _to_text(value))
+    """Compare two scalars as text. In the pattern, `*` is a wildcard, and `***` matches any mask."""
+    parsed = parse_pattern(_to_text(pattern))
+    text = _to_text(value)
+    return matches_segment(parsed, text) or matches_segment(parsed, to_plain_masks(text))
 
 
 def iter_matches(

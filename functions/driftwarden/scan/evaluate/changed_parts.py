@@ -17,6 +17,7 @@ from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import matches_segment
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
+from driftwarden.core.unknown_values import to_plain_masks
 from driftwarden.properties.rules.elements import unwrap_pair
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK
@@ -40,7 +41,7 @@ class ChangedPart:
 
     def matches(self, segment: str | int) -> bool:
         """Return whether a segment of a rule's path selects this part."""
-        return segment == self.position or matches_segment(segment, self.name)
+        return segment == self.position or matches_segment(segment, to_plain_masks(self.name))
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT
 from driftwarden.core.stacks import StackId
+from driftwarden.core.unknown_values import to_plain_masks
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.text.references import MASK
 from driftwarden.wording.display import format_location
@@ -83,10 +84,10 @@ def _describe_identity(finding: Finding) -> str | None:
     is_removed = finding.live is ABSENT
     shown = finding.expected if is_removed else finding.live
     value = strip_fingerprints(to_json_value(shown))
-    if value == MASK:
+    if to_plain_masks(str(value)) == MASK:
         return None
 
     unnumbered_path = re.sub(r'~\d+("?)$', r"\1", path)
     # The level from a rule file is left out, because the CLI can use another file than the scanner.
     level = finding.severity.built_in_level or finding.severity.level
-    return json.dumps([unnumbered_path, is_removed, level, value], sort_keys=True)
+    return to_plain_masks(json.dumps([unnumbered_path, is_removed, level, value], sort_keys=True))
