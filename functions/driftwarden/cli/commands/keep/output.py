@@ -14,7 +14,9 @@ from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT
 from driftwarden.keep.report import KeepReport, KeepResult, Status
+from driftwarden.wording.description import summarize_edit
 from driftwarden.wording.display import format_location
+from driftwarden.wording.sentence import build_summary
 
 _MAX_NAMES: Final = 10
 _LABELS: Final = {
@@ -83,7 +85,10 @@ def _build_entry(item: KeepResult, source_lines: Mapping[str, str]) -> dict[str,
 def _format_result(item: KeepResult, source_lines: Mapping[str, str]) -> Iterator[StyledLine]:
     label = _LABELS.get(item.status, item.status)
     style: Style = "warn" if item.status is Status.REFUSED else "good"
-    yield StyledLine(f"{label}: {format_location(item.finding)} ({item.finding.id})", style)
+    finding = item.finding
+    # A finding keeps its id when someone edits the value again, so the user may know only the earlier edit.
+    edit = f"{finding.severity.level.upper()}: {summarize_edit([build_summary(finding).title])}"
+    yield StyledLine(f"{label}: {format_location(finding)} ({finding.id}), {edit}", style)
 
     if item.reason:
         yield StyledLine(f"    {item.reason}")
