@@ -31,6 +31,8 @@ def expect_accepted_denials(difference: Difference, acceptances: Sequence[Accept
         difference: Any difference, with its `printed_path`.
         acceptances: The acceptances that are in force for its resource.
     """
+    if difference.target:
+        return difference  # A revert writes one document, so the policy's other targets would get the Deny.
     stored = [item.value for item in acceptances if item.path == difference.printed_path]
     accepted = extract_statements(stored)
     if not accepted or difference.expected is ABSENT:
