@@ -897,6 +897,20 @@ def test_context_lines_show_no_secret(shop: Shop) -> None:
     assert SECRET in FILE.read_text()
 
 
+@pytest.mark.parametrize("metadata", ["", "    Metadata: {'aws:cdk:path': Shop/Worker/Resource}\n"])
+def test_result_line_has_the_severity_and_title_but_no_secret(shop: Shop, metadata: str) -> None:
+    head = f"Parameters:\n  Partner: {{Type: String, NoEcho: true, Default: {SECRET}}}\n"
+    variables = "Environment: {Variables: {DB_PASSWORD: old, PARTNER: !Ref Partner}}"
+    shop.deploy(function("Timeout: 3", "Description: old", variables) + metadata, head=head)
+    edits = {"Timeout": 9, "Description": SECRET, "Environment.Variables.DB_PASSWORD": "heron7Quill2"}
+    shop.edit("Worker", edits)
+    output = " ".join(shop.run().out.split())
+    assert re.search(r"Worker:Timeout \(\S+\), MEDIUM: Timeout changed from 3 to 9", output)
+    assert re.search(r"Worker:Description \(\S+\), [A-Z]+: \w", output)
+    assert re.search(r"DB_PASSWORD \(\S+\), [A-Z]+: \w", output)
+    assert not any(text in output for text in (SECRET, "heron"))
+
+
 def test_cdk_app_gets_advice(shop: Shop) -> None:
     shop.deploy(queue("DelaySeconds: 5") + "    Metadata: {'aws:cdk:path': Shop/Jobs/Resource}\n")
     shop.edit("Jobs", {"DelaySeconds": 9, "Tags": [{"Key": "team", "Value": "orders"}]})
