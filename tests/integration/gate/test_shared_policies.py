@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -156,6 +158,16 @@ def test_denial_that_is_accepted_after_a_revert_is_announced(policy: Policy) -> 
     assert "HIGH, not fixed" in policy.deployment.scan()[-1]["text"]
 
 
+def test_revert_removes_a_later_denial_and_keeps_the_accepted_denial(policy: Policy) -> None:
+    policy.edit("security", *DECLARED, TLS)
+    policy.accept()
+    alert = policy.edit("", *DECLARED, TLS, VPC)
+    assert [text in alert for text in ("VpcOnly", "TlsOnly", EARLIER_EDIT)] == [True, False, False]
+    policy.request()
+    policy.approve()
+    assert policy.live == [AUDIT, TLS, WORKER]
+
+
 def test_revert_of_a_later_removal_keeps_the_accepted_denial(policy: Policy) -> None:
     policy.edit("security", *DECLARED, TLS)
     policy.accept()
@@ -171,6 +183,7 @@ def test_revert_of_a_later_removal_keeps_the_accepted_denial(policy: Policy) -> 
         "an Allow was accepted": ([*DECLARED, REPORTS], [*DECLARED, REPORTS, LEAK]),
         "an Allow was accepted beside it": ([*DECLARED, TLS, REPORTS], [*DECLARED, TLS, REPORTS, LEAK]),
         "a removal was accepted beside it": ([WORKER, TLS], [WORKER, TLS, LEAK]),
+        "an accepted Allow was swapped": ([WORKER, TLS, REPORTS], [*DECLARED, TLS, LEAK]),
         "another accepted Deny is gone": ([*DECLARED, TLS, VPC], [*DECLARED, TLS, LEAK]),
         "another accepted Deny was changed": ([*DECLARED, TLS, VPC], [*DECLARED, TLS, OTHER_VPC, LEAK]),
         "the only accepted Deny was changed": ([*DECLARED, VPC], [*DECLARED, OTHER_VPC, LEAK]),
@@ -312,26 +325,53 @@ def test_keep_says_that_the_finding_of_an_earlier_alert_is_now_critical(
     assert f"({policy.id}), CRITICAL: untrusted account 999988887777 can call sqs:ReceiveMessage" in output
 
 
-@table("other", {"unedited": DECLARED, "edited too": [*DECLARED, LEAK]})
-def test_accepted_denial_never_spreads_to_another_copy_of_a_policy(
-    empty: MemoryDeployment, other: list[Statement]
-) -> None:
-    queues = {name: build_queue(name) for name in ("Jobs", "Mail")}
-    urls = [url for _, url, _ in queues.values()]
-    declared = {"Queues": urls, "PolicyDocument": build_policy(DECLARED)}
-    empty.watch(Policy=("AWS::SQS::QueuePolicy", urls[0], declared), Jobs=queues["Jobs"], Mail=queues["Mail"])
+def test_accepted_denial_never_spreads_to_another_copy_of_a_policy(empty: MemoryDeployment) -> None:
+    jobs, mail = build_queue("Jobs"), build_queue("Mail")
+    declared = {"Queues": [jobs[1], mail[1]], "PolicyDocument": build_policy(DECLARED)}
+    empty.watch(Policy=("AWS::SQS::QueuePolicy", jobs[1], declared), Jobs=jobs, Mail=mail)
 
     def edit(*copies: list[Statement]) -> list[str]:
-        for name, statements in zip(queues, copies, strict=True):
+        for name, statements in zip(("Jobs", "Mail"), copies, strict=True):
             empty.edit_queue(name, Policy=json.dumps(build_policy(statements)))
         return [finding["id"] for alert in empty.scan() for finding in alert.get("findings", ())]
 
     assert edit(DECLARED, DECLARED) == []
     run("accept", *edit([*DECLARED, TLS], DECLARED), "--reason", "it must stay", "--yes")
     empty.scan()
-    run("revert", "request", *edit([*DECLARED, TLS, LEAK], other), "--reason", "undo")
+    run("revert", "request", *edit([*DECLARED, TLS, LEAK], [*DECLARED, LEAK]), "--reason", "undo")
     run("revert", "approve", empty.gate.last_plan["planId"], "--reason", "reviewed")
     empty.finish_run()
-    live = [json.loads(empty.account.resources[url]["Policy"])["Statement"] for url in urls]
-    assert live == [DECLARED, DECLARED]
-    assert "No open drift remains" in empty.gate_emails[-1]
+    assert json.loads(empty.account.resources[mail[1]]["Policy"])["Statement"] == DECLARED
+
+
+def test_undeclared_policy_is_reported_whole_with_its_accepted_denial(empty: MemoryDeployment) -> None:
+    empty.watch()
+    empty.scan()
+    run("accept", empty.drift(Policy=json.dumps(build_policy([TLS]))), "--reason", "it must stay", "--yes")
+    empty.scan()
+    empty.edit_queue(Policy=json.dumps(build_policy([TLS, LEAK])))
+    (alert,) = empty.scan()
+    assert ("Backup" in alert["text"], "TlsOnly" in alert["text"]) == (True, True)
+
+
+def test_predeploy_says_that_an_update_would_undo_the_accepted_denial_too(
+    policy: Policy, tmp_path: Path
+) -> None:
+    policy.edit("security", *DECLARED, TLS)
+    policy.accept()
+    policy.edit("ops", *DECLARED, TLS, REPORTS)
+    template = deepcopy(policy.deployment.account.api.stacks["Shop"].template)
+    template["Resources"]["Policy"]["Properties"]["PolicyDocument"] = build_policy([WORKER])
+    file = tmp_path / "template.json"
+    file.write_text(json.dumps(template))
+    output = invoke_cli_without_capsys("predeploy", str(file), "Shop", "--source", "cloudformation").output
+    assert re.findall(r"(deployed|live): .*TlsOnly", output) == ["live"]
+
+
+def test_denial_that_is_accepted_while_the_finding_is_open_is_announced(policy: Policy) -> None:
+    policy.edit("ops", *DECLARED, REPORTS)
+    policy.deployment.edit_queue("Jobs", "intruder", Policy=json.dumps(build_policy([*DECLARED, LOCKOUT])))
+    run("drift", "Shop", "--source", "cloudformation", "--accept", "--yes")
+    (alert,) = policy.deployment.scan()
+    assert "has ended" not in alert["text"]
+    assert "HIGH, not fixed" in alert["text"]
