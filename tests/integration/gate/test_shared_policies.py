@@ -222,10 +222,10 @@ def test_nothing_is_written_if_the_acceptance_is_withdrawn_after_the_request(pol
 
 
 def test_account_that_an_accepted_denial_names_is_still_untrusted(policy: Policy) -> None:
-    block = TLS | {"Principal": LEAK["Principal"]}
+    block = deny("Senders", {"StringNotEquals": {"aws:PrincipalAccount": [ACCOUNT, "999988887777"]}})
     policy.edit("security", *DECLARED, block)
     policy.accept()
-    assert "CRITICAL  " in policy.edit("intruder", *DECLARED, block, LEAK)
+    assert "CRITICAL  an untrusted AWS account" in policy.edit("intruder", *DECLARED, block, LEAK)
 
 
 def test_advice_for_an_app_adds_the_accepted_denial_too(empty: MemoryDeployment) -> None:
@@ -375,3 +375,16 @@ def test_denial_that_is_accepted_while_the_finding_is_open_is_announced(policy: 
     (alert,) = policy.deployment.scan()
     assert "has ended" not in alert["text"]
     assert "HIGH, not fixed" in alert["text"]
+
+
+def test_denial_has_not_ended_when_its_lost_acceptance_is_restored(policy: Policy) -> None:
+    deployment = policy.deployment
+    deployment.edit_queue("Jobs", "security", Policy=json.dumps(build_policy([*DECLARED, LOCKOUT])))
+    run("drift", "Shop", "--source", "cloudformation", "--accept", "--yes")
+    deployment.scan()
+    objects = deployment.account.objects
+    (key,) = (key for key in objects if key.startswith("acceptances/"))
+    acceptances = objects.pop(key)
+    assert deployment.scan()
+    objects[key] = acceptances
+    assert "HIGH, not fixed" in deployment.scan()[-1]["text"]
