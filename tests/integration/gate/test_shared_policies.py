@@ -387,4 +387,5 @@ def test_denial_has_not_ended_when_its_lost_acceptance_is_restored(policy: Polic
     acceptances = objects.pop(key)
     assert deployment.scan()
     objects[key] = acceptances
-    assert "HIGH, not fixed" in deployment.scan()[-1]["text"]
+    (alert,) = deployment.scan()
+    assert ("HIGH, not fixed" in alert["text"], "has ended" in alert["text"]) == (True, False)
