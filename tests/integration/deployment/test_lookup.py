@@ -15,6 +15,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DeploymentNotFound, DeploymentUnavailable
 from driftwarden.deployment.lookup import find_deployment
 from driftwarden.deployment.region_search import CACHE_ENV_VAR
+from driftwarden.version import __version__
 from tests.support.cli.deployment_lookup import OUTPUTS, Requests, deny
 from tests.support.cloudformation.account import CUSTOM, REGION, Account
 from tests.support.cloudformation.fake import FakeCloudFormation
@@ -211,3 +212,27 @@ def test_stack_in_another_region_is_scanned_but_not_written(
     refused = account.run("drift", "Shop", "--revert", "--yes")
     assert f"`driftwarden drift Shop --revert --yes --stack-region {REGION}`" in refused.err
     assert (refused.status, account.get_timeout()) == (1, 120)
+
+
+def set_version(account: Account, version: str) -> None:
+    description = f"Driftwarden: drift scanner for deployed stacks, version {version}"
+    account.cfn.stacks["Driftwarden"].description["Description"] = description
+
+
+@pytest.mark.parametrize("version", ["0.1.0", "99.1.0"])
+@pytest.mark.parametrize("name", ["Driftwarden", f"Driftwarden@{REGION}"])
+def test_other_version_is_a_warning_on_stderr_and_refuses_nothing(
+    installed: Account, version: str, name: str
+) -> None:
+    set_version(installed, version)
+    result = installed.run(*SHOP, "--deployment", name, "--revert", "--yes")
+    warning = f"Warning: The deployment Driftwarden has version {version}, but this CLI has {__version__}"
+    assert (" ".join(result.err.split()).count(warning), version in result.out) == (1, False)
+    assert "docs/guides/install.md#install-the-cli" in result.err
+    assert (result.status, installed.get_timeout()) == (0, 30)
+
+
+def test_same_or_unknown_version_gets_no_warning(installed: Account) -> None:
+    assert "has version" not in installed.run(*SHOP).err
+    set_version(installed, __version__)
+    assert "has version" not in installed.run(*SHOP).err

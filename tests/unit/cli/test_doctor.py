@@ -40,12 +40,12 @@ PAGES = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:pages"
 LAST_SCAN = f"last scan of Shop ({REGION})"
 
 
-def deploy() -> None:
+def deploy(description: str = "Driftwarden: test") -> None:
     boto3.client("s3").create_bucket(Bucket="reports")
     topics = {"AlertsTopicArn": {"Ref": "Alerts"}, "AlarmsTopicArn": {"Ref": "Alarms"}}
     create_stack(
         "Driftwarden",
-        "Driftwarden: test",
+        description,
         ["Alerts", "Alarms"],
         ReportsBucket="reports",
         DigestFunctionArn=DIGEST,
@@ -117,6 +117,13 @@ def test_prints_one_line_per_check_and_passes_with_warnings(run: CliRunner) -> N
     assert result.status == 0
     statuses = [line.split()[0] for line in result.out.splitlines() if "schemas:" not in line]
     assert (statuses.count("WARN"), set(statuses)) == (1, {"OK", "WARN"})
+
+
+def test_other_version_is_a_warning(run: CliRunner) -> None:
+    deploy("Driftwarden: drift scanner for deployed stacks, version 99.1.0")
+    result = run("doctor")
+    assert (result.status, result.output.count("99.1.0")) == (0, 1)
+    assert "WARN  version: The deployment Driftwarden has version 99.1.0, but this CLI has" in result.out
 
 
 def test_trail_is_checked_only_if_watch_events_is_on(run: CliRunner, monkeypatch: pytest.MonkeyPatch) -> None:
