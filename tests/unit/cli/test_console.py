@@ -33,6 +33,15 @@ def test_unencodable_characters_are_escaped(monkeypatch: pytest.MonkeyPatch) -> 
     assert raw.getvalue() == b"\\u2713 Shop\n"
 
 
+def test_piped_output_is_utf8_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
+    raw = _capture_stdout(monkeypatch, "cp1252")
+    with monkeypatch.context() as windows:
+        windows.setattr(sys, "platform", "win32")
+        escape_unencodable_output(sys.stdout)
+    sys.stdout.write("✗ Shop \ud800")
+    assert raw.getvalue().decode() == "✗ Shop \\ud800"
+
+
 def test_json_is_utf8_in_any_locale(monkeypatch: pytest.MonkeyPatch) -> None:
     raw = _capture_stdout(monkeypatch, "latin-1")
     ConsoleOutput(json=True, redactor=Redactor()).print_json({"name": "Müller"})
