@@ -17,18 +17,21 @@ import pytest
 
 import write_pages.handler
 from driftwarden.core.errors import PublishError
+from driftwarden.status.loader import StatusScope
 from runtime.environment import FunctionEnvironment
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.handlers.context import build_context
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.one_thread import one_thread
+from tests.support.memory.shops import Shops, new_fleet
 from tests.support.memory.watched_stack import HISTORY, STATE, TYPES, WatchedCloudFormationStack, WatchedStack
+from tests.support.notifications.digests import run_page_function
 from tests.support.reports.page_rows import get_text
 from write_pages.month_edits import Month, render_edits
 from write_pages.month_scans import render_scans
 
-__all__ = ["one_thread"]
+__all__ = ["new_fleet", "one_thread"]
 
 MONTHS = "pages/months/"
 REPORTS = f"reports/{ACCOUNT}/us-east-1/Shop/"
@@ -398,7 +401,8 @@ def test_stack_is_not_checked_once_the_time_has_run_out(
     shop.scan_daily(days)
     month = Month(end=date(2027, 2, 28), today=date(2027, 3, 1), retained_from=date(2026, 1, 1))
     has_time = Mock(side_effect=[*[True] * checks_in_time, False])
-    assert b"Shop,cdkd,,(not checked)" in render_scans(FunctionEnvironment.load().bucket, month, has_time)
+    table = render_scans(FunctionEnvironment.load().bucket, StatusScope(frozenset(), {}), month, has_time)
+    assert b"Shop,cdkd,,(not checked)" in table
 
 
 def test_scanned_days_wait_for_the_next_run_if_the_edits_took_long(shop: Shop) -> None:
@@ -446,6 +450,32 @@ def test_schedule_that_stopped_in_an_earlier_month_is_a_gap(
     shop.scan_at("01-05 12:00")
     shop.scan_daily(days)
     assert shop.read_gaps() == expected
+
+
+@pytest.mark.parametrize(
+    ("listed", "fleets", "note"),
+    [
+        ([], ["all"], " (the stack is now excluded)"),
+        ([f"{ACCOUNT}/us-east-1/cfn.Shop0"], ["all"], ""),
+        ([], [], ""),
+    ],
+    ids=["excluded", "an exclusion skips no listed stack", "the fleet was removed"],
+)
+def test_gap_of_an_excluded_stack_says_so(
+    new_fleet: Shops, listed: list[str], fleets: list[str], note: str
+) -> None:
+    fleet = new_fleet
+    go_to("01-30 12:00")
+    fleet.run(is_scheduled=True)
+    fleet.account.objects["ignore.toml"] = b'[[exclude]]\nstack = "Shop0"\nreason = "edited all day"\n'
+    fleet.run(is_scheduled=True)
+    go_to("03-20 00:00")
+    for _ in ("January", "February"):
+        run_page_function(listed, fleets)
+
+    table = fleet.account.objects[f"{MONTHS}2027-02-scans.csv"].decode("utf-8-sig")
+    gaps = {row["stack"]: row["daysWithoutSuccessfulScan"] for row in csv.DictReader(io.StringIO(table))}
+    assert (gaps["Shop0"], gaps["Shop1"]) == (join_days(1, 28) + note, join_days(1, 28))
 
 
 def test_stopped_schedule_is_a_gap_after_all_reports_have_expired(shop: Shop) -> None:
