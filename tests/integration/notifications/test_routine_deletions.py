@@ -103,6 +103,16 @@ class TestOffer:
         rebuild(plain, deleter)
         assert plain.scan() == []
 
+    def test_offered_line_works_with_a_pattern_as_the_alert_says(self, plain: ListedStacks) -> None:
+        for _ in range(2):
+            rebuild(plain)
+            (alert,) = plain.scan()
+        assert "A pattern such as `pr-*` can replace the stack's name." in alert["text"]
+        (line,) = list_offers(alert)
+        store_lines(plain, line.replace("Shop", "Sh*"))
+        rebuild(plain)
+        assert plain.scan() == []
+
     @pytest.mark.parametrize(
         "deleters", [(NIGHTLY, RELEASE), (NIGHTLY, MALLORY), (MALLORY, MALLORY), (use_cdk("a"), use_cdk("b"))]
     )
