@@ -8,12 +8,14 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from driftwarden.cli.output.console import ConsoleOutput
+from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.lines import Style, StyledLine
 from driftwarden.core.formatting.names import join_names
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import dumps
 from driftwarden.core.model import ABSENT
 from driftwarden.keep.report import KeepReport, KeepResult, Status
+from driftwarden.keep.values.eligibility import has_opaque_variable
 from driftwarden.wording.description import summarize_edit
 from driftwarden.wording.display import format_location
 from driftwarden.wording.sentence import build_summary
@@ -86,9 +88,7 @@ def _format_result(item: KeepResult, source_lines: Mapping[str, str]) -> Iterato
     label = _LABELS.get(item.status, item.status)
     style: Style = "warn" if item.status is Status.REFUSED else "good"
     finding = item.finding
-    # A finding keeps its id when someone edits the value again, so the user may know only the earlier edit.
-    edit = f"{finding.severity.level.upper()}: {summarize_edit([build_summary(finding).title])}"
-    yield StyledLine(f"{label}: {format_location(finding)} ({finding.id}), {edit}", style)
+    yield StyledLine(f"{label}: {format_location(finding)} ({finding.id}), {_describe_edit(finding)}", style)
 
     if item.reason:
         yield StyledLine(f"    {item.reason}")
@@ -101,6 +101,14 @@ def _format_result(item: KeepResult, source_lines: Mapping[str, str]) -> Iterato
         if item.value is not ABSENT:
             advice += f": {json.dumps(item.value, ensure_ascii=False)}"
         yield StyledLine(f"    to keep it, {advice}", may_wrap=item.value is ABSENT)
+
+
+def _describe_edit(finding: Finding) -> str:
+    """Return the current severity and title. A finding keeps its id when someone edits the value again."""
+    title = build_summary(finding).title
+    if has_opaque_variable(finding.resource_type, finding.path, finding.expected, finding.live):
+        title = finding.severity.reason  # The title would quote a value that could be a credential.
+    return f"{finding.severity.level.upper()}: {summarize_edit([title])}"
 
 
 def _find_source_line(item: KeepResult, source_lines: Mapping[str, str]) -> str | None:
