@@ -158,6 +158,27 @@ def test_threshold_does_not_hide_that_data_is_deleted(app: App, kind: str, name:
     assert app.predeploy({"Resources": {}}, "--fail-on", "critical").status == 0
 
 
+def test_ignored_edit_does_not_block_the_removal_of_its_resource(app: App) -> None:
+    app.deploy("SQS::Queue", {"QueueName": "it"}, {"Tags": [{"Key": "CostCenter", "Value": "4711"}]})
+    Path("rules.toml").write_text('[[ignore]]\nlogical_id = "It"\npath = "Tags"\nreason = "billing"\n')
+    options = ("--fail-on", "critical")
+    assert app.predeploy({"Resources": {}}, *options).status == 1
+    assert app.predeploy({"Resources": {}}, *options, "--ignore-file", "rules.toml").status == 0
+
+
+@pytest.mark.parametrize("change", [{"DBInstanceIdentifier": "other"}, {"DBSubnetGroupName": "private"}])
+@pytest.mark.parametrize("policy", ["Retain", "Delete"])
+def test_data_of_a_retained_resource_is_not_called_lost(app: App, change: Any, policy: str) -> None:
+    app.deploy("RDS::DBInstance", DB | {"DBInstanceIdentifier": "it"}, {"DBSubnetGroupName": "private"})
+    template = app.change(change)
+    template["Resources"]["It"]["UpdateReplacePolicy"] = policy
+    result = app.predeploy(template, "--fail-on", "critical")
+    text = " ".join(result.out.split())
+    assert result.status == 1
+    assert ("data stays behind in the old resource" in text) is (policy == "Retain")
+    assert ("loses any data" in text or "data in it is lost" in text) is (policy == "Delete")
+
+
 @pytest.mark.parametrize(
     ("kind", "name", "status"), [("DynamoDB::Table", "TableName", 1), ("CloudWatch::Alarm", "AlarmName", 0)]
 )

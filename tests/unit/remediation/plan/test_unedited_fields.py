@@ -93,6 +93,17 @@ def test_object_that_follows_the_edited_field_is_removed_whole() -> None:
     assert "TargetGroupStickinessConfig" in list_removals(planned)[0]
 
 
+def test_values_that_aws_derives_for_a_condition_get_no_warning() -> None:
+    def build(path: str) -> Json:
+        return {"Field": "path-pattern", "PathPatternConfig": {"Values": [path]}}
+
+    declared = {"Conditions": [build("/api/*")]}
+    record = make_record("ElasticLoadBalancingV2::ListenerRule", declared)
+    planned = plan_last_read(record, {"Conditions": [build("/v2/*") | {"Values": ["/v2/*"]}]})
+    assert planned.desired.values == declared
+    assert list_removals(planned) == []
+
+
 @pytest.mark.parametrize("scans", [1, 2], ids=["no snapshot", "snapshot of the edited element"])
 def test_each_removal_has_a_warning_if_no_snapshot_has_the_earlier_element(scans: int) -> None:
     planned = plan_rule(*[[TARGET | RETRIES | DEAD_LETTERS | EDIT]] * scans)
