@@ -166,6 +166,17 @@ def test_ignored_edit_does_not_block_the_removal_of_its_resource(app: App) -> No
     assert app.predeploy({"Resources": {}}, *options, "--ignore-file", "rules.toml").status == 0
 
 
+def test_ignored_edit_gets_no_advice_that_would_pass_a_replacement(app: App) -> None:
+    app.deploy(
+        "DynamoDB::Table", TABLE | {"TableName": "it"}, {"Tags": [{"Key": "backup", "Value": "daily"}]}
+    )
+    Path("rules.toml").write_text('[[ignore]]\nlogical_id = "It"\npath = "Tags"\nreason = "backups"\n')
+    result = app.predeploy(app.change({"TableName": "other"}), "--ignore-file", "rules.toml")
+    text = " ".join(result.out.split())
+    assert "any data in it is lost" in text and "undo the change that replaces the resource" in text
+    assert "set Tags" not in text
+
+
 @pytest.mark.parametrize("change", [{"DBInstanceIdentifier": "other"}, {"DBSubnetGroupName": "private"}])
 @pytest.mark.parametrize("policy", ["Retain", "Delete"])
 def test_data_of_a_retained_resource_is_not_called_lost(app: App, change: Any, policy: str) -> None:
