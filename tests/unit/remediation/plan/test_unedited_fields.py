@@ -93,13 +93,12 @@ def test_object_that_follows_the_edited_field_is_removed_whole() -> None:
     assert "TargetGroupStickinessConfig" in list_removals(planned)[0]
 
 
-def test_values_that_aws_derives_for_a_condition_get_no_warning() -> None:
-    def build(path: str) -> Json:
-        return {"Field": "path-pattern", "PathPatternConfig": {"Values": [path]}}
-
-    declared = {"Conditions": [build("/api/*")]}
+@pytest.mark.parametrize("values", [{"PathPatternConfig": {"Values": ["/api/*"]}}, {"Values": ["/api/*"]}])
+def test_values_that_aws_derives_for_a_condition_get_no_warning(values: Json) -> None:
+    declared = {"Conditions": [{"Field": "path-pattern"} | values]}
+    live = {"Field": "path-pattern", "PathPatternConfig": {"Values": ["/v2/*"]}, "Values": ["/v2/*"]}
     record = make_record("ElasticLoadBalancingV2::ListenerRule", declared)
-    planned = plan_last_read(record, {"Conditions": [build("/v2/*") | {"Values": ["/v2/*"]}]})
+    planned = plan_last_read(record, {"Conditions": [live]})
     assert planned.desired.values == declared
     assert list_removals(planned) == []
 
