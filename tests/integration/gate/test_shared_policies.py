@@ -127,6 +127,14 @@ def test_revert_of_a_later_grant_keeps_the_accepted_denials(empty: MemoryDeploym
     assert "it must stay" in run("status", "Shop", "--all")
 
 
+def test_request_names_the_worst_of_the_statements_beside_an_accepted_denial(policy: Policy) -> None:
+    policy.edit("security", *DECLARED, TLS)
+    policy.accept()
+    alert = policy.edit("intruder", *DECLARED, TLS, REPORTS, LEAK)
+    for text in (alert, policy.request()):
+        assert "untrusted account 999988887777 can" in text
+
+
 @table("denial", {"low": TLS, "high": LOCKOUT})
 def test_grant_that_is_removed_without_the_gate_is_not_called_accepted(
     policy: Policy, denial: Statement

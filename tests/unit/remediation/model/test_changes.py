@@ -12,7 +12,9 @@ from tests.support.reverts.planning import expect_step, plan_subject
 from tests.support.tables import table
 
 LIVE = "the resource's live values changed"
-EXPECTED = "the resource's expected values or its physical id changed"
+EXPECTED = (
+    "the resource's expected values or its physical id changed, as after a deploy or an expired acceptance"
+)
 UPDATE = "the revert would now write other values than the plan showed"
 RISK = "the revert of DelaySeconds has a risk that the plan did not show"
 DEPENDENT = {"path": "Scope", "from": "group", "to": "queue", "reason": "AWS requires it"}
