@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.support.cloudformation.assembly import get_verdicts
+from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.commands import run
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.memory_fleet import MemoryFleet
@@ -130,7 +131,7 @@ def test_canary_of_a_stack_update_and_its_rollback_do_not_alert(shop: Shop) -> N
 def test_release_of_a_service_names_who_registered_it_and_offers_no_revert(shop: Shop) -> None:
     (alert,) = shop.release_service(2)
     assert "--by Release" in alert
-    assert "A revert cannot restore this" in alert
+    assert "A revert cannot restore this. Release the correct revision" in alert
     assert "revert request" not in alert
 
 
@@ -143,6 +144,82 @@ def test_rules_hide_the_releases_but_not_an_intruder(shop: Shop) -> None:
     (service_alert,) = shop.release_service(3, "Intruder")
     assert "role Intruder" in alias_alert
     assert "role Intruder" in service_alert
+
+
+class FamilyService:
+    """A fleet with change events. Its service names only a family, as in the CDK, and CloudTrail is late."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setenv("CONTROL_BUCKET", "control")
+        self.account = MemoryAccount(monkeypatch)
+        self.fleet = CloudTrailFleet(self.account, monkeypatch, has_events=True)
+        self.deploy(1, running=1)
+        self.run()
+
+    def deploy(self, number: int, *, running: int) -> None:
+        """Let the stack register a revision, which does not change what the service runs."""
+        kind, arn, service = build_service("web")
+        declared = service | {"TaskDefinition": "web", "DeploymentController": {"Type": "CODE_DEPLOY"}}
+        task = ("AWS::ECS::TaskDefinition", build_task_definition("web", number), {"Family": "web"})
+        self.account.deploy("Shop", Service=(kind, arn, declared), Task=task)
+        self.account.get("Shop", "Service").update(
+            DeploymentController={"type": "CODE_DEPLOY"}, TaskDefinition=build_task_definition("web", running)
+        )
+
+    def run(self) -> list[str]:
+        """Return the alerts of the next two hours that are about the service's revision."""
+        alerts = [alert for _ in range(2) for alert in self.fleet.run(1, is_scheduled=True)]
+        return [alert["text"] for alert in alerts if "another image" in alert["subject"]]
+
+    def release(self, number: int, registered_by: str = "") -> list[str]:
+        """Shift all traffic to a revision before event history shows any step, and return the alerts."""
+        arn = build_task_definition("web", number)
+        if registered_by:
+            registered = {"taskDefinition": {"taskDefinitionArn": arn}}
+            record = build_record("ecs", "RegisterTaskDefinition", {"family": "web"}, registered)
+            self.fleet.log_write(record | {"userIdentity": build_role_session(registered_by, ACCOUNT)})
+        self.account.get("Shop", "Service")["TaskDefinition"] = arn
+        request = {"cluster": "shop", "service": "web", "primaryTaskSet": f"ecs-svc/{number}"}
+        record = build_record(
+            "ecs", "UpdateServicePrimaryTaskSet", request, {"taskSet": {"taskDefinition": arn}}
+        )
+        identity = build_role_session("CodeDeploy", ACCOUNT) | {"invokedBy": "codedeploy.amazonaws.com"}
+        self.fleet.log_write(record | {"userIdentity": identity})
+        return self.run()
+
+
+def test_change_event_of_codedeploy_does_not_defeat_the_rule(monkeypatch: pytest.MonkeyPatch) -> None:
+    service = FamilyService(monkeypatch)
+    service.account.objects["ignore.toml"] = RULES
+    service.run()
+    assert service.release(2, "Release") + service.release(3, "Release") == []
+
+    (alert,) = service.release(4, "Intruder")
+    assert "role Intruder" in alert
+    assert "role CodeDeploy" not in alert
+
+
+def test_finding_stays_open_until_the_stacks_new_revision_is_released(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    service = FamilyService(monkeypatch)
+    assert service.release(2, "Intruder")
+
+    service.deploy(3, running=2)
+    assert service.run() == []
+    assert "another image" in run("status", "Shop").output
+
+    service.release(3)
+    assert "another image" not in run("status", "Shop").output
+
+
+def test_return_to_the_stacks_revision_is_not_blamed_on_its_registration(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    service = FamilyService(monkeypatch)
+    service.release(2, "Release")
+    (alert,) = service.release(1, "CloudFormationExecution")
+    assert "undone: by role CodeDeploy." in alert
 
 
 @table(

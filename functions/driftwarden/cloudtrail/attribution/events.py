@@ -18,7 +18,7 @@ from driftwarden.cloudtrail.attribution.operations import get_field, is_invoked_
 from driftwarden.cloudtrail.event_sources import CLOUD_CONTROL, get_event_source, list_written_sources
 from driftwarden.core.property_paths import get_value
 from driftwarden.core.roles import IDENTITY_CENTER_PREFIX, build_role_key, parse_role, shorten_role
-from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL, Writer
+from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, CODEDEPLOY_TOOL, SDK_TOOL, Writer
 
 _USER_AGENT_TOOLS: Final = (
     ("console.", "console"),
@@ -291,6 +291,8 @@ def _detect_tool(trail_record: Mapping[str, Any]) -> str:
     # A caller can choose its user agent, but not `invokedBy`.
     if is_invoked_by(trail_record, "cloudformation"):
         return CLOUDFORMATION_TOOL
+    if is_invoked_by(trail_record, "codedeploy"):
+        return CODEDEPLOY_TOOL
     if str(trail_record.get("sessionCredentialFromConsole")).lower() == "true":
         return "console"
     agent = get_field(trail_record, "userAgent")

@@ -79,6 +79,13 @@ def find_revision(
     return None
 
 
+def names_revision(declaration: ResourceType, path: PropertyPath) -> bool:
+    """Return whether a property's value is a revision that another request has registered."""
+    return any(
+        item.registered_by and path == tuple(item.path.split(".")) for item in declaration.logged_values
+    )
+
+
 def get_preceding_revision(value: object) -> str:
     """Return `web:6` for `web:7`, also in an ARN. The result is "" for a first revision or another value."""
     _, number = _parse_revision(str(value))

@@ -64,6 +64,7 @@ def scan_service(controller: str, declared: str, own: list[str], live: str, capt
         "no task definition in the stack": (REVISION("web:3"), [], "web:4", "", "web:3"),
         "family, later than the stack's": ("web", ["web:9"], "web:10", "", "web:9"),
         "family, later than the captured one": ("web", ["web:2"], "web:5", "web:4", "web:4"),
+        "undeclared, later than the stack's": ("", ["web:3"], "web:4", "", "web:3"),
         "the stack's other family": (REVISION("web:3"), ["web:3", "job:3"], "job:3", "", "web:3"),
         "number of the stack's other family": ("web", ["web:3", "job:9"], "web:4", "", "web:3"),
     },
@@ -84,6 +85,7 @@ def test_another_revision_is_drift(
         "two task definitions": ("web", ["web:3", "web:2"], "web:3", ""),
         "first revision stays declared": (REVISION("web:1"), ["web:3"], "web:3", ""),
         "first revision stays declared, release pending": ("web:1", ["web:3"], "web:2", ""),
+        "undeclared": ("", ["web:3"], "web:3", ""),
         "undeclared, captured before the release": ("", ["web:3"], "web:3", "web:1"),
     },
 )
