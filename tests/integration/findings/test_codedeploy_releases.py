@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from copy import deepcopy
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -185,6 +185,7 @@ class FamilyService:
         )
         identity = build_role_session("CodeDeploy", ACCOUNT) | {"invokedBy": "codedeploy.amazonaws.com"}
         self.fleet.log_write(record | {"userIdentity": identity})
+        self.fleet.wait_until(datetime.now(UTC) + timedelta(minutes=10))
         return self.run()
 
 
