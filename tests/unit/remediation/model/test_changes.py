@@ -13,7 +13,8 @@ from tests.support.tables import table
 
 LIVE = "the resource's live values changed"
 EXPECTED = (
-    "the resource's expected values or its physical id changed, as after a deploy or an expired acceptance"
+    "the resource's expected values or its physical id changed, as after a stack update or an "
+    "expired acceptance"
 )
 UPDATE = "the revert would now write other values than the plan showed"
 RISK = "the revert of DelaySeconds has a risk that the plan did not show"
