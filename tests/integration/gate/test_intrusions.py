@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
 from typing import Any
 
@@ -184,7 +183,7 @@ def test_command_skips_a_policy_to_which_a_responder_added_a_denial(
         role.scan()
     if stack.tool == "gate":
         text, _, outcome = revert(stack, get_ids(command))
-        assert re.search("may undo containment, so check .*: driftwarden revert request", outcome)
+        assert "Role: AssumeRolePolicyDocument.Statement" in outcome.partition("STILL DRIFTED")[2]
     else:
         result = invoke_cli_without_capsys(*command, "--yes", "--reports-bucket", "reports")
         text = result.output
@@ -203,14 +202,13 @@ def test_command_is_refused_if_only_containment_is_left(stack: Stack, role: Role
         stack.gate.plan(findings=ids)
 
 
-def test_outcome_offers_the_remaining_weakenings_apart_from_containment(stack: Stack, role: Role) -> None:
+def test_outcome_names_the_remaining_edits_and_their_alert_has_the_command(stack: Stack, role: Role) -> None:
     role.put("second", ADMIN)
     role.put("own", DENY)
-    first, *_ = get_ids(role.take_over())
-    _, _, outcome = revert(stack, [first])
-    weakenings, *others = list_reverts(outcome)
-    assert len(get_ids(weakenings)) == 2
-    assert outcome.count("which may undo containment") == len(others)
-    revert(stack, get_ids(weakenings))
+    weakenings = get_ids(role.take_over())
+    _, _, outcome = revert(stack, weakenings[:1])
+    assert list_reverts(outcome) == []
+    assert "CRITICAL  administrator access is granted (Role: Policies.admin, Policies.second)" in outcome
+    revert(stack, weakenings)
     own = stack.iam.get_role_policy(RoleName="Role", PolicyName="own")["PolicyDocument"]
     assert (role.get_trust(), stack.list_policies(), own) == (TRUST, ["own"], DENY)

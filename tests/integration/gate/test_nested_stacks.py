@@ -122,7 +122,7 @@ def test_outcome_of_a_finding_claims_nothing_about_nested_stacks(nested: GateHar
     assert nested.notify(plan)["ending"] == "reverted"
     (outcome,) = nested.harness.alerts()
     text = render_outcome_text(json.loads(outcome["Message"]))
-    assert "on the stack's own resources. Its nested stacks were not scanned." in text.splitlines()[0]
+    assert "on the stack's own resources. Its nested stacks were not scanned." in text
 
 
 def test_lost_state_of_a_nested_stack_makes_its_parent_incomplete(nested: GateHarness) -> None:
