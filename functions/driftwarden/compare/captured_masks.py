@@ -50,7 +50,9 @@ def _fill_list(
     # A masked element matches more, so the others choose first.
     order = sorted(range(len(captured)), key=lambda index: _MASK in iter_strings(captured[index]))
     filled = list(captured)
-    for place, partner in pair_matching([captured[index] for index in order], declared, matches).items():
+    keys = differ.build_match_keys(prop).swap().convert(mark_unknown_values, mark_unknown_values)
+    pairs = pair_matching([captured[index] for index in order], declared, matches, keys)
+    for place, partner in pairs.items():
         index = order[place]
         filled[index] = fill_masks(differ, prop.element, captured[index], declared[partner])
     return filled

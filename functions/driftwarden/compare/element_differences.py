@@ -75,7 +75,8 @@ class _KeyedElements:
 
     def drop_equivalent_pairs(self) -> _KeyedElements:
         """Return a copy without the equivalent elements whose keys differ, such as a name and its ARN."""
-        missing, extra = find_unmatched(self._missing_keys, self._extra_keys, self._are_equivalent)
+        keys = self.differ.build_match_keys(self.prop).convert(self.expected.get, self.live.get)
+        missing, extra = find_unmatched(self._missing_keys, self._extra_keys, self._are_equivalent, keys)
         paired = {*self._missing_keys, *self._extra_keys} - {*missing, *extra}
         return replace(
             self,

@@ -1,10 +1,10 @@
 """Pair the elements of two lists, in a time that grows with their length and not with its square.
 
 Equal elements are found by a hash. For any other test, such as "matches the template", an index puts the
-likeliest partner first. An element without a partner costs one pass through the other list, so the number of
-such passes is limited: after thousands of failed tests, only the likeliest candidates are tried. Whether all
-elements have a partner is therefore always exact. In a long list with many edits, an element that AWS returns
-in a very different form can count as removed and added.
+likeliest partner first, and leaves out the elements whose keys show that they cannot match. No search for a
+verdict gives up, so an element that has neither a partner nor a key costs one pass through the other list.
+
+A set of positions in a list is an integer with one bit for each, because searches mostly intersect such sets.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ import re
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from itertools import chain, islice
-from typing import Any, Final, TypeAlias
+from itertools import islice
+from typing import Any, Final, NamedTuple, TypeAlias
 
-from driftwarden.core.model import UNKNOWN, PropertyPath
+from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 
 Pairs: TypeAlias = dict[int, int]
@@ -24,6 +24,9 @@ Pairs: TypeAlias = dict[int, int]
 
 IndexCheck: TypeAlias = Callable[[int, int], bool]
 """Tests two elements, given their indexes in the first and in the second list."""
+
+Keys: TypeAlias = Mapping[Hashable, Hashable]
+"""The keys of one element by their place, such as a field's name."""
 
 MIN_SIMILARITY: Final = 0.5
 """The share of equal values from which two elements count as versions of the same one."""
@@ -33,13 +36,8 @@ SAME_NAME: Final = 2.0
 _MAX_HASH_DEPTH: Final = 12
 _SHORT_LIST: Final = 4
 """Up to this length, trying each element is faster than building an index."""
-_MAX_SORTED: Final = 300
-"""A term that more elements share says little, so sorting them would cost more than it saves."""
 LIKELY_CANDIDATES: Final = 8
 """How many candidates a search tries if it decides no verdict."""
-_MAX_FAILED_TESTS: Final = 4000
-"""Enough to try all pairs of two lists of 60 elements, which is the default quota of a security group."""
-_CANDIDATES_AFTER_FAILURES: Final = 16
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
@@ -72,12 +70,32 @@ class ElementKey:
         return isinstance(other, ElementKey) and bool(self._value == other._value)
 
 
-class ListIndex:
-    """Searches one list for many values. `value in index` gives the same result as it does for the list."""
+class MatchKeys(NamedTuple):
+    """Functions that return the keys of an element of the first list, and of one of the second.
 
-    def __init__(self, elements: Iterable[Any]) -> None:
+    Two elements that have different keys for the same place must never match.
+    """
+
+    of_first: Callable[[Any], Keys]
+    of_second: Callable[[Any], Keys]
+
+    def swap(self) -> MatchKeys:
+        return MatchKeys(self.of_second, self.of_first)
+
+    def convert(self, first: Callable[[Any], Any], second: Callable[[Any], Any]) -> MatchKeys:
+        """Return the keys for a test that converts both elements before it compares them."""
+        return MatchKeys(lambda item: self.of_first(first(item)), lambda item: self.of_second(second(item)))
+
+
+class ListIndex:
+    """Searches one list for many values. `value in index` gives the same result as it does for the list.
+
+    For `keys`, the elements are the first list, and the searched values are the second.
+    """
+
+    def __init__(self, elements: Iterable[Any], keys: MatchKeys | None = None) -> None:
         self._elements = list(elements)
-        self._failed_tests = 0
+        self._match_keys = keys
 
     def __contains__(self, value: Any) -> bool:
         if len(self._elements) <= _SHORT_LIST:
@@ -90,74 +108,73 @@ class ListIndex:
 
     def iter_matches(self, value: Any, is_match: Callable[[Any], bool]) -> Iterator[Any]:
         """Yield the elements that pass a test, in the order of `iter_candidates`."""
-        tests = 0
-        is_found = False
-        for index in self.limit_search(self.iter_candidates(value)):
-            tests += 1
-            if is_match(self._elements[index]):
-                is_found = True
-                yield self._elements[index]
-        if not is_found:
-            self.count_failed_search(tests)
-
-    def count_failed_search(self, tests: int) -> None:
-        """Note that a search found nothing, after this number of tests."""
-        self._failed_tests += tests
-
-    def limit_search(self, candidates: Iterator[int]) -> Iterator[int]:
-        """Return the candidates to test: all of them, until many searches have failed.
-
-        An element with an unknown part is always tested, because it can match without sharing a value.
-        """
-        if self._failed_tests < _MAX_FAILED_TESTS:
-            return candidates
-        return iter(dict.fromkeys(chain(islice(candidates, _CANDIDATES_AFTER_FAILURES), self._with_unknowns)))
+        return filter(is_match, self.iter_elements(value))
 
     def iter_elements(self, value: Any) -> Iterator[Any]:
-        """Yield all elements, in the order of `iter_candidates`."""
+        """Yield the elements in the order of `iter_candidates`."""
         return (self._elements[index] for index in self.iter_candidates(value))
 
-    def iter_candidates(self, value: Any) -> Iterator[int]:
-        """Yield the indexes of all elements, first those that share the rarest values and words with `value`.
+    def iter_candidates(self, value: Any, among: int = -1) -> Iterator[int]:
+        """Yield the indexes of the elements that can match `value`, and whose bit is set in `among`.
 
-        Of those, the one that shares the most comes first. Elements that share the same keep their order.
+        Those that share its rarest value or word come first, and among them those that share the next rarest.
+        Elements that share the same keep their order.
         """
-        count = len(self._elements)
+        possible = among & ((1 << len(self._elements)) - 1)
         groups = []
-        if count > _SHORT_LIST:
-            found = (self._indexes_by_term.get(term, {}) for term in _list_terms(value))
-            groups = sorted((group for group in found if 0 < len(group) < count), key=len)
+        if possible and len(self._elements) > _SHORT_LIST:
+            possible &= ~self._find_conflicts(value)
+            if possible.bit_count() > 1:
+                found = (self._positions_by_term.get(term, 0) for term in _list_terms(value))
+                groups = sorted(filter(None, found), key=int.bit_count)
+        return _iter_by_groups(possible, groups)
 
-        def count_missing_terms(index: int) -> int:
-            return sum(index not in group for group in groups)
-
-        seen = set()
-        for group in (*groups, range(count)):
-            indexes: Iterable[int] = group
-            if groups and len(group) <= _MAX_SORTED:
-                indexes = sorted(group, key=count_missing_terms)
-            for index in indexes:
-                if index not in seen:
-                    seen.add(index)
-                    yield index
-
-    @cached_property
-    def _with_unknowns(self) -> list[int]:
-        elements = enumerate(self._elements)
-        return [index for index, item in elements if any(leaf is UNKNOWN for _, leaf in iter_leaves(item))]
+    def _find_conflicts(self, value: Any) -> int:
+        """Return the positions of the elements that have another key than `value` for some place."""
+        conflicts = 0
+        if self._match_keys is not None:
+            by_place, by_key = self._positions_by_key
+            for place, key in self._match_keys.of_second(value).items():
+                conflicts |= by_place.get(place, 0) & ~by_key.get((place, key), 0)
+        return conflicts
 
     @cached_property
     def _keys(self) -> set[ElementKey]:
         return set(map(ElementKey, self._elements))
 
     @cached_property
-    def _indexes_by_term(self) -> dict[Hashable, dict[int, None]]:
-        """The inner dictionaries are ordered sets."""
-        indexes: dict[Hashable, dict[int, None]] = {}
-        for index, element in enumerate(self._elements):
-            for term in _list_terms(element):
-                indexes.setdefault(term, {})[index] = None
-        return indexes
+    def _positions_by_key(self) -> tuple[dict[Hashable, int], dict[Hashable, int]]:
+        """The elements that have any key for a place, and those that have a certain one."""
+        keys = list(map(self._match_keys.of_first, self._elements)) if self._match_keys else []
+        return _index_positions(keys), _index_positions(item.items() for item in keys)
+
+    @cached_property
+    def _positions_by_term(self) -> dict[Hashable, int]:
+        return _index_positions(map(_list_terms, self._elements))
+
+
+def _index_positions(terms_by_position: Iterable[Iterable[Hashable]]) -> dict[Hashable, int]:
+    positions: dict[Hashable, int] = {}
+    for index, terms in enumerate(terms_by_position):
+        for term in terms:
+            positions[term] = positions.get(term, 0) | 1 << index
+    return positions
+
+
+def _iter_by_groups(positions: int, groups: Sequence[int]) -> Iterator[int]:
+    """Yield the members of the first group before the others, and order both parts by the next groups."""
+    pending = [(positions, 0)]
+    while pending:
+        part, start = pending.pop()
+        for depth in range(start, len(groups)):
+            inside = part & groups[depth]
+            if inside not in (0, part):
+                pending.append((part ^ inside, depth + 1))
+                part = inside
+        while part:
+            lowest = part & -part
+            yield lowest.bit_length() - 1
+            part ^= lowest
 
 
 def _list_terms(element: Any) -> list[Hashable]:
@@ -223,63 +240,60 @@ class _Matching:
     """
 
     def __init__(
-        self, first: Sequence[Any], second: Sequence[Any], matches: IndexCheck, limit: int | None = None
+        self, first: Sequence[Any], second: Sequence[Any], matches: IndexCheck, keys: MatchKeys | None = None
     ) -> None:
         self.pairs = pair_equal(first, second)
         self.missing, self._extra = list_unpaired(first, second, self.pairs)
         self._first = first
         self._matches = matches
-        self._limit = limit
-        self._index = ListIndex(second[index] for index in self._extra)
-        self._owners: Pairs = {}
+        self._index = ListIndex((second[index] for index in self._extra), keys.swap() if keys else None)
+        # These refer to the second list by positions in `_extra`.
+        self._owners: dict[int, int] = {}
+        self._positions: dict[int, int] = {}
+        self._taken = 0
+        self._settled = 0
 
-    def add(self, start: int) -> bool:
+    def add(self, start: int, limit: int | None = None) -> bool:
         """Pair one element of the first list. It can take another's partner if that one finds a new one."""
-        claimed_by: Pairs = {}
+        claimed_by: dict[int, int] = {}
+        visited = self._settled
         pending = deque([start])
-        tests = 0
         while pending:
             current = pending.popleft()
-            for candidate in self._iter_candidates(current, are_paired=False):
-                tests += 1
-                if self._matches(current, candidate):
-                    claimed_by[candidate] = current
-                    self._reassign(candidate, claimed_by)
-                    return True
-            for candidate in self._iter_candidates(current, are_paired=True):
-                tests += 1
-                if candidate not in claimed_by and self._matches(current, candidate):
-                    claimed_by[candidate] = current
-                    pending.append(self._owners[candidate])
-        self._index.count_failed_search(tests)
+            for position in self._iter_matches(current, ~self._taken, limit):
+                claimed_by[position] = current
+                self._reassign(position, claimed_by)
+                return True
+            for position in self._iter_matches(current, self._taken & ~visited, limit):
+                claimed_by[position] = current
+                visited |= 1 << position
+                pending.append(self._owners[position])
+        # None of their owners can move to a free element, and no later search changes that.
+        self._settled = visited
         return False
 
-    def _iter_candidates(self, index: int, *, are_paired: bool) -> Iterator[int]:
-        if are_paired and not self._owners:
-            return iter(())
+    def _iter_matches(self, index: int, among: int, limit: int | None) -> Iterator[int]:
+        candidates = islice(self._index.iter_candidates(self._first[index], among), limit)
+        return (position for position in candidates if self._matches(index, self._extra[position]))
 
-        def is_wanted(position: int) -> bool:
-            return (self._extra[position] in self._owners) is are_paired
-
-        positions = self._index.iter_candidates(self._first[index])
-        if not are_paired:  # Many elements with unknown parts may have taken the likeliest ones.
-            positions = filter(is_wanted, positions)
-        wanted = filter(is_wanted, self._index.limit_search(positions))
-        return islice((self._extra[position] for position in wanted), self._limit)
-
-    def _reassign(self, free: int, claimed_by: Pairs) -> None:
+    def _reassign(self, free: int, claimed_by: Mapping[int, int]) -> None:
         """Give each element the partner that it claimed, from the free one back to the start."""
-        candidate: int | None = free
-        while candidate is not None:
-            owner = claimed_by[candidate]
-            released = self.pairs.get(owner)
-            self.pairs[owner] = candidate
-            self._owners[candidate] = owner
-            candidate = released
+        self._taken |= 1 << free
+        position: int | None = free
+        while position is not None:
+            owner = claimed_by[position]
+            released = self._positions.get(owner)
+            self._positions[owner] = position
+            self._owners[position] = owner
+            self.pairs[owner] = self._extra[position]
+            position = released
 
 
 def has_partners(first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]) -> bool:
-    """Return whether each element of `first` has an equal or matching one of its own in `second`."""
+    """Return whether each element of `first` has an equal or matching one of its own in `second`.
+
+    It stops at the first element without a partner, so it needs no keys.
+    """
     if len(first) > len(second):
         return False
     matching = _Matching(first, second, lambda old, new: matches(first[old], second[new]))
@@ -293,19 +307,27 @@ def match_in_any_order(
     return len(first) == len(second) and has_partners(first, second, matches)
 
 
-def pair_matching(first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]) -> Pairs:
+def pair_matching(
+    first: Sequence[Any],
+    second: Sequence[Any],
+    matches: Callable[[Any, Any], bool],
+    keys: MatchKeys | None = None,
+) -> Pairs:
     """Pair as many equal or matching elements as possible. The earlier ones of `first` choose first."""
-    matching = _Matching(first, second, lambda old, new: matches(first[old], second[new]))
+    matching = _Matching(first, second, lambda old, new: matches(first[old], second[new]), keys)
     for index in matching.missing:
         matching.add(index)
     return matching.pairs
 
 
 def find_unmatched(
-    first: Sequence[Any], second: Sequence[Any], matches: Callable[[Any, Any], bool]
+    first: Sequence[Any],
+    second: Sequence[Any],
+    matches: Callable[[Any, Any], bool],
+    keys: MatchKeys | None = None,
 ) -> tuple[list[Any], list[Any]]:
     """Return the elements of both lists that `pair_matching` leaves without a partner."""
-    missing, extra = list_unpaired(first, second, pair_matching(first, second, matches))
+    missing, extra = list_unpaired(first, second, pair_matching(first, second, matches, keys))
     return [first[index] for index in missing], [second[index] for index in extra]
 
 
@@ -327,9 +349,9 @@ def pair_versions(
     Returns:
         The pairs, in the order of `old`.
     """
-    matching = _Matching(old, new, is_same, LIKELY_CANDIDATES)
+    matching = _Matching(old, new, is_same)
     for index in matching.missing:
-        matching.add(index)
+        matching.add(index, LIKELY_CANDIDATES)
     pairs = matching.pairs
 
     missing, extra = list_unpaired(old, new, pairs)

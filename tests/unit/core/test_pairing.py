@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from driftwarden.core.model import UNKNOWN, SecretText
 from driftwarden.core.pairing import (
     ListIndex,
+    MatchKeys,
     diff_lists,
     find_unmatched,
     has_partners,
@@ -134,34 +135,66 @@ def is_same_rule(declared: dict[str, Any], live: dict[str, Any]) -> bool:
     return is_same_range and declared["port"] == str(live["port"])
 
 
+def get_rule_keys(rule: dict[str, Any]) -> dict[str, str]:
+    keys = {"port": str(rule["port"])}
+    if rule["cidr"] is not UNKNOWN:
+        keys["cidr"] = rule["cidr"].replace(".7/", ".0/")
+    return keys
+
+
+def count_best_pairs(first, second, matches):
+    """Find the size of a maximum matching by trying every pair, with no index."""
+    owners = {}
+
+    def claim(item, seen):
+        for index, other in enumerate(second):
+            if index not in seen and matches(item, other):
+                seen.add(index)
+                if index not in owners or claim(owners[index], seen):
+                    owners[index] = item
+                    return True
+        return False
+
+    return sum(claim(item, set()) for item in first)
+
+
+@pytest.mark.parametrize("keys", [None, MatchKeys(get_rule_keys, get_rule_keys)])
 @pytest.mark.parametrize("seed", range(3))
-def test_long_list_with_many_edits_gets_the_pairs_of_a_full_search(
-    seed: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_long_list_with_many_edits_gets_as_many_pairs_as_by_brute_force(seed, keys):
     declared, live = build_rules(seed, 200)
-    limited = pair_matching(declared, live, is_same_rule)
-    monkeypatch.setattr("driftwarden.core.pairing._MAX_FAILED_TESTS", 10**9)
-    assert limited == pair_matching(declared, live, is_same_rule)
+    pairs = pair_matching(declared, live, is_same_rule, keys)
+    assert all(is_same_rule(declared[old], live[new]) for old, new in pairs.items())
+    assert len(set(pairs.values())) == len(pairs) == count_best_pairs(declared, live, is_same_rule)
+
+    index = ListIndex(declared, keys)
+    for rule in live:
+        assert index.has_match(rule, is_same_rule) == any(is_same_rule(item, rule) for item in declared)
 
 
-def test_edited_elements_do_not_each_cost_a_pass_through_the_list() -> None:
-    tests = []
-    old, new = ([f"{prefix}-{number}" for number in range(500)] for prefix in ("old", "new"))
-    assert find_unmatched(old, new, lambda *pair: bool(tests.append(pair))) == (old, new)
-    assert len(tests) < 30 * len(old)
+@pytest.mark.parametrize("seed", range(20))
+def test_partners_that_share_no_value_are_found_after_many_failed_searches(seed):
+    random = Random(seed)  # noqa: S311
+    first, second = range(120), range(1000, 1120)
+    matching = {(random.choice(first[60:]), random.choice(second[60:])) for _ in range(130)}
 
-    tests.clear()
-    index = ListIndex(old)
-    assert not any(index.has_match(item, lambda *pair: bool(tests.append(pair))) for item in new)
-    assert len(tests) < 30 * len(old)
+    def matches(old, new):
+        return (old, new) in matching
+
+    pairs = pair_matching(first, second, matches)
+    assert all(matches(first[old], second[new]) for old, new in pairs.items())
+    assert len(set(pairs.values())) == len(pairs) == count_best_pairs(first, second, matches)
+
+    index = ListIndex(first)
+    assert {new for new in second if index.has_match(new, matches)} == {new for _, new in matching}
 
 
-def test_partners_that_share_no_value_are_found_however_long_the_search_is() -> None:
-    first, second = list(range(1, 151)), list(range(1150, 1000, -1))
-    assert find_unmatched(first, second, lambda old, new: old + 1000 == new) == ([], [])
+def test_elements_with_different_keys_are_not_compared() -> None:
+    def fail(*pair):
+        pytest.fail(f"{pair} were compared")
 
-
-def test_unknown_element_still_matches_after_many_failed_searches() -> None:
-    index = ListIndex([*range(100), UNKNOWN])
-    assert not any(index.has_match(value, lambda *_: False) for value in range(100, 200))
-    assert index.has_match("other", lambda element, _: element is UNKNOWN)
+    keys = MatchKeys(lambda item: {"name": item}, lambda item: {"name": item.lower()})
+    old, new = ([f"{prefix}-{number}" for number in range(500)] for prefix in ("old", "NEW"))
+    assert find_unmatched(old, new, fail, keys) == (old, new)
+    index = ListIndex(old, keys)
+    assert not any(index.has_match(item, fail) for item in new)
+    assert list(index.iter_elements("OLD-7")) == ["old-7"]

@@ -12,15 +12,21 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Protocol
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.core.pairing import ListIndex
+from driftwarden.core.pairing import ListIndex, MatchKeys
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, MatchByKey, MatchOne, list_or_empty, refers_to
 
-TemplateMatcher = Callable[[PropertyContext, Any, Any], bool]
+
+class TemplateMatcher(Protocol):
+    """The part of `ResourceDiffer` that compares template values with live ones."""
+
+    def matches_template(self, prop: PropertyContext, template: Any, actual: Any) -> bool: ...
+
+    def build_match_keys(self, prop: PropertyContext) -> MatchKeys: ...
 
 
 def remove_sibling_values(
@@ -29,7 +35,7 @@ def remove_sibling_values(
     prop: PropertyContext,
     expected: Any,
     actual: Any,
-    matches: TemplateMatcher,
+    matcher: TemplateMatcher,
 ) -> Any:
     """Return the live value without the parts that sibling resources manage.
 
@@ -42,7 +48,7 @@ def remove_sibling_values(
         prop: The property that the values belong to.
         expected: The baseline value.
         actual: The live value.
-        matches: Called with (property, template value, live value) to test equivalence.
+        matcher: Tests whether a template value and a live one are equivalent.
 
     Returns:
         The reduced value, or the `actual` object itself if nothing was removed.
@@ -51,9 +57,9 @@ def remove_sibling_values(
     if find_owned is None:
         if not isinstance(actual, Mapping):
             return actual
-        remove = partial(remove_sibling_values, record, context, matches=matches)
+        remove = partial(remove_sibling_values, record, context, matcher=matcher)
         return _remove_from_fields(prop, expected, actual, remove)
-    return remove_owned_values(record, list(find_owned(record, context)), prop, expected, actual, matches)
+    return remove_owned_values(record, list(find_owned(record, context)), prop, expected, actual, matcher)
 
 
 def remove_owned_values(
@@ -62,11 +68,11 @@ def remove_owned_values(
     prop: PropertyContext,
     expected: Any,
     actual: Any,
-    matches: TemplateMatcher,
+    matcher: TemplateMatcher,
 ) -> Any:
     """Like `remove_sibling_values`, given what the property's `owned_by` function yields."""
     if not isinstance(actual, list):
-        if any(matches(prop, declared, actual) for declared in owned):
+        if any(matcher.matches_template(prop, declared, actual) for declared in owned):
             return expected
         return actual
     # A sibling manages the whole list, so it is compared only if the resource declares it too.
@@ -77,19 +83,22 @@ def remove_owned_values(
     if not owned:
         return actual
 
-    return _remove_elements(prop, expected, actual, owned, matches)
+    return _remove_elements(prop, expected, actual, owned, matcher)
 
 
 def _remove_elements(
-    prop: PropertyContext, expected: Any, actual: list[Any], owned: list[Any], matches: TemplateMatcher
+    prop: PropertyContext, expected: Any, actual: list[Any], owned: list[Any], matcher: TemplateMatcher
 ) -> list[Any]:
     """Return a live list without the `owned` elements, or the list itself if it has none."""
-    matches_element = partial(matches, prop.element)
-    baseline = ListIndex(list_or_empty(expected))
+    matches_element = partial(matcher.matches_template, prop.element)
+    keys = matcher.build_match_keys(prop)
+    baseline = ListIndex(list_or_empty(expected), keys)
     keyed = {item for item in owned if isinstance(item, MatchByKey)}
     key_functions = {item.get_key for item in keyed}
     predicates = [item for item in owned if callable(item) and not isinstance(item, MatchByKey)]
-    values = ListIndex(item for item in owned if not callable(item) and not isinstance(item, MatchOne))
+    values = ListIndex(
+        (item for item in owned if not callable(item) and not isinstance(item, MatchOne)), keys
+    )
 
     def is_in_baseline(item: Any) -> bool:
         return baseline.has_match(item, matches_element)

@@ -174,7 +174,7 @@ class UndeclaredFinder:
 
         has_additions = trace_elements(has_added_fields, prop.path, actual)
         tolerates_extra = prop.spec.kind in _OPTION_LISTS
-        declarations = ListIndex(expected)
+        declarations = ListIndex(expected, self.differ.build_match_keys(prop))
         always_declared = _list_common_fields(expected)
         extra = []
         for element in actual:

@@ -9,7 +9,8 @@ match for the `explain` command, and does not change the result.
 Every expected field is paired, with ABSENT if AWS lacks it. A field that is only live is paired if the
 expected object is complete: it was read from AWS, or is a document to which AWS adds nothing.
 
-Lists are compared as sequences, sets, keyed collections or subsets.
+Lists are compared as sequences, sets, keyed collections or subsets. A rule that lets two different values
+match must also keep `match_keys` from telling them apart.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from driftwarden.compare.declared.template import TemplateView, is_declared, mar
 from driftwarden.compare.differ.absence import is_confirmed_absent, is_omitted, is_unset, may_be_missing
 from driftwarden.compare.differ.autoscaling import is_in_scaling_range
 from driftwarden.compare.differ.list_order import index_by_key, is_unordered
+from driftwarden.compare.differ.match_keys import build_match_keys
 from driftwarden.compare.differ.objects import (
     are_both_disabled,
     diff_policies,
@@ -41,7 +43,7 @@ from driftwarden.compare.values.documents import parse_documents
 from driftwarden.compare.values.equivalence import ValueComparator, is_inactive_setting
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
-from driftwarden.core.pairing import find_unmatched, has_partners, match_in_any_order
+from driftwarden.core.pairing import MatchKeys, find_unmatched, has_partners, match_in_any_order
 from driftwarden.core.property_paths import is_within
 from driftwarden.properties.canonical.document import is_json
 from driftwarden.properties.canonical.policy import is_policy
@@ -134,6 +136,10 @@ class ResourceDiffer:
         """Return whether a live value matches a template value, ignoring fields that AWS filled in."""
         return self.template_differ.is_equivalent(prop, template, actual)
 
+    def build_match_keys(self, prop: PropertyContext) -> MatchKeys:
+        """Return the keys of a list's expected and live elements, for any test of their equivalence."""
+        return build_match_keys(self.template_differ.values, prop.element)
+
     @trace_rule("AWS sets this value when none is given.", Verdict.DEFAULT)
     def is_default(self, prop: PropertyContext, default: Any, actual: Any) -> bool:
         """Return whether a live value matches a given default, ignoring fields that AWS filled in."""
@@ -149,9 +155,7 @@ class ResourceDiffer:
 
     def remove_sibling_values(self, prop: PropertyContext, expected: Any, actual: Any) -> Any:
         """Return the live value without the parts that other resources of the stack manage."""
-        remaining = remove_sibling_values(
-            self.record, self.context, prop, expected, actual, self.matches_template
-        )
+        remaining = remove_sibling_values(self.record, self.context, prop, expected, actual, self)
         record_removed(prop.path, actual, remaining, "Other resources of the stack set the extra values.")
         return remaining
 
@@ -288,6 +292,7 @@ class ResourceDiffer:
             prop=prop,
             baseline_read_from_aws=self.baseline_read_from_aws,
             is_equivalent=trace_elements(compare_elements, prop.path, actual),
+            build_keys=self.build_match_keys,
         )
         declared = self.template.get_value(prop)
         if lists.are_equivalent(expected, actual, declared):
@@ -411,6 +416,7 @@ class _ListComparator:
     prop: PropertyContext
     baseline_read_from_aws: bool
     is_equivalent: Callable[[PropertyContext, Any, Any], bool]
+    build_keys: Callable[[PropertyContext], MatchKeys]
 
     @trace_rule("Each expected element matches a live one.", covers_nested=False)
     def are_equivalent(self, expected: list[Any], actual: list[Any], declared: Any) -> bool:
@@ -442,7 +448,7 @@ class _ListComparator:
         """AWS adds elements to a template's list. A capture has those, so it allows only disabled extras."""
         if not self.baseline_read_from_aws:
             return has_partners(expected, actual, self._is_same_element)
-        missing, extra = find_unmatched(expected, actual, self._is_same_element)
+        missing, extra = find_unmatched(expected, actual, self._is_same_element, self.build_keys(self.prop))
         return not missing and all(map(_is_disabled_element, extra))
 
     def _is_same_element(self, expected: Any, actual: Any) -> bool:

@@ -196,7 +196,7 @@ class SharedProperty:
         if isinstance(value, list):
             own = list_or_empty(own)
         owned = [declaration for stack in stacks for declaration in self.find_declarations(stack)]
-        return remove_owned_values(differ.record, owned, self.prop, own, value, differ.matches_template)
+        return remove_owned_values(differ.record, owned, self.prop, own, value, differ)
 
     def get_value(self, properties: Properties) -> Any:
         return get_value(properties, self.prop.schema_path)

@@ -8,7 +8,7 @@ its content, or else by its position if both lists have the same length.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Mapping
 from functools import partial
 from itertools import islice
 from typing import Any
@@ -16,7 +16,7 @@ from typing import Any
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.keyed_lists import KEY_FIELDS
 from driftwarden.core.model import ABSENT, UNKNOWN
-from driftwarden.core.pairing import LIKELY_CANDIDATES, ListIndex, find_unmatched
+from driftwarden.core.pairing import LIKELY_CANDIDATES, ElementKey, ListIndex, find_unmatched
 from driftwarden.core.property_paths import iter_nodes, map_leaves
 from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.comparison import KeyedList
@@ -29,11 +29,15 @@ class LiveElementFinder:
     Elements are paired by a key field such as a name, or else by content. `prop` describes the list property.
     """
 
-    def __init__(self, prop: PropertyContext, expected: list[Any], live: list[Any]) -> None:
+    def __init__(
+        self, differ: ResourceDiffer, prop: PropertyContext, expected: list[Any], live: list[Any]
+    ) -> None:
         self._prop = prop
         self._expected = expected
         self._live = live
-        self._index = ListIndex(live)
+        self._keys = differ.build_match_keys(prop).convert(replace_masks_with_unknown, lambda item: item)
+        self._index = ListIndex(live, self._keys.swap())
+        self._by_key: dict[str, dict[ElementKey, Any]] = {}
 
     def find(self, differ: ResourceDiffer, index: int) -> Any:
         """Return the live element that corresponds to `expected[index]`, or ABSENT if there is none.
@@ -52,20 +56,10 @@ class LiveElementFinder:
         return self._find_by_content(differ, index)
 
     def _find_by_key(self, key_field: str, key: str) -> Any:
-        for element in self._index.iter_elements({key_field: key}):
-            if isinstance(element, Mapping) and element.get(key_field) == key:
-                return element
-        return ABSENT
-
-    def _iter_matches(self, value: Any, is_match: Callable[[Any], bool]) -> Iterator[Any]:
-        """Return the live elements that match `value`, most likely first.
-
-        For a scalar, only the first few are tried. Missing a match is harmless there, because the match
-        would only show how AWS writes the same value.
-        """
-        if isinstance(value, Mapping | list):
-            return self._index.iter_matches(value, is_match)
-        return filter(is_match, islice(self._index.iter_elements(value), LIKELY_CANDIDATES))
+        if key_field not in self._by_key:
+            named = (item for item in self._live[::-1] if isinstance(item, Mapping) and key_field in item)
+            self._by_key[key_field] = {ElementKey(item[key_field]): item for item in named}
+        return self._by_key[key_field].get(ElementKey(key), ABSENT)
 
     def _find_by_content(self, differ: ResourceDiffer, index: int) -> Any:
         def matches(declared: Any, element: Any) -> bool:
@@ -78,14 +72,19 @@ class LiveElementFinder:
             at_same_index = self._live[index]
         matches_value = partial(matches, value)
         if not _has_unknown_part(value):
-            return next(self._iter_matches(value, matches_value), at_same_index)
-        candidates = list(filter(matches_value, self._live))
+            found = self._index.iter_elements(value)
+            if not isinstance(value, Mapping | list):
+                # Missing a match is harmless: it would only show how AWS writes the same value.
+                found = islice(found, LIKELY_CANDIDATES)
+            return next(filter(matches_value, found), at_same_index)
+        in_live_order = (self._live[position] for position in sorted(self._index.iter_candidates(value)))
+        candidates = list(filter(matches_value, in_live_order))
         if not candidates:
             return at_same_index
 
         # An unknown part matches anything, so it must not take the live element of another entry.
         fully_known = [item for item in expected if not _has_unknown_part(item)]
-        _, unclaimed = find_unmatched(fully_known, candidates, matches)
+        _, unclaimed = find_unmatched(fully_known, candidates, matches, self._keys)
         if len(unclaimed) == expected.count(value):
             # Identical entries take the unclaimed elements in order.
             occurrence = expected[:index].count(value)

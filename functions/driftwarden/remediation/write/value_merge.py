@@ -196,7 +196,7 @@ class ValueMerger:
         self, prop: PropertyContext, expected: list[Any], actual: Any, path: PropertyPath
     ) -> list[Any]:
         live = list_or_empty(actual)
-        finder = LiveElementFinder(prop, expected, live)
+        finder = LiveElementFinder(self.differ, prop, expected, live)
         merged = []
         for index, value in enumerate(expected):
             differ = self.differ.narrow_to_element(prop, index, replace_masks_with_unknown(value))
