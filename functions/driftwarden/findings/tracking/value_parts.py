@@ -109,9 +109,9 @@ def hash_denials(finding: Finding) -> set[str]:
     return hash_statements([item for item in extract_statements(hide(finding).live) if not is_allow(item)])
 
 
-def select_shown_parts(request: Any, parts: Collection[str]) -> set[str] | None:
-    """Return those of the parts that a request wrote, or None if it shows no policy."""
-    if not parts or UNCOUNTED in parts or not (written := hash_statements(request)):
+def select_shown_parts(written: Collection[str], parts: Collection[str]) -> set[str] | None:
+    """Return the parts that a request wrote, given its `hash_statements`, or None if it shows no policy."""
+    if not parts or UNCOUNTED in parts or not written:
         return None
     return {part for part in parts if (_ADDED + part[1:] in written) is part.startswith(_ADDED)}
 

@@ -8,9 +8,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from driftwarden.cloudtrail.attribution import effects
+from driftwarden.cloudtrail.attribution import author_finder, effects
 from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
-from driftwarden.cloudtrail.attribution.queries import hash_names
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
@@ -443,10 +442,13 @@ def test_cache_has_one_finder_for_each_scanned_state() -> None:
     assert create.call_count == 2
 
 
-def test_request_is_parsed_once_for_all_of_its_findings(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("module", "name"), [(effects, "hash_names"), (author_finder, "hash_statements")])
+def test_request_is_parsed_once_for_all_of_its_findings(
+    monkeypatch: pytest.MonkeyPatch, module, name
+) -> None:
     group, findings, record = open_ports(3)
-    spy = Mock(wraps=hash_names)
-    monkeypatch.setattr(effects, "hash_names", spy)
+    spy = Mock(wraps=getattr(module, name))
+    monkeypatch.setattr(module, name, spy)
     finder = FakeCloudTrail(record).create_finder(group)
     assert [list_roles(finder.find(finding)) for finding in findings] == [["Ops"]] * 3
     assert spy.call_count == 1
