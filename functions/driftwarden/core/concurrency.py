@@ -22,5 +22,12 @@ def call_concurrently(
     first: Callable[[], R], second: Callable[[], S], third: Callable[[], T], /
 ) -> tuple[R, S, T]: ...
 def call_concurrently(*functions: Callable[[], Any]) -> tuple[Any, ...]:
-    """Return the result of each function. If several fail, the error is that of the first in order."""
-    return tuple(map_concurrently(lambda function: function(), functions))
+    """Return the result of each function. If several fail, the error is that of the first in order.
+
+    Put the one that needs the most memory first. It runs in the calling thread, because glibc does not give
+    what one thread has freed to another.
+    """
+    first, *others = functions
+    with ThreadPoolExecutor() as pool:
+        futures = [pool.submit(function) for function in others]
+        return first(), *(future.result() for future in futures)
