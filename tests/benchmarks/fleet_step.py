@@ -19,6 +19,7 @@ from datetime import UTC, datetime, timedelta
 from importlib import import_module
 from io import BytesIO
 from pathlib import Path
+from threading import Lock
 from types import SimpleNamespace
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
@@ -45,6 +46,7 @@ class DiskBucket:
         self._directory = directory / "objects"
         self._directory.mkdir(exist_ok=True)
         self._keys: list[str] = []
+        self._listing_lock = Lock()
 
     def get_path(self, key: str) -> Path:
         return self._directory / quote(key, safe="")
@@ -79,8 +81,9 @@ class DiskBucket:
         return _build_response(200, path.read_bytes(), etag=etag)
 
     def _list_page(self, query: dict[str, str]) -> bytes:
-        # Reading the directory for each page would count as the function's time.
-        stored = self._keys = self._keys or self.list_keys("")
+        # Reading the directory for each page or thread would count as the function's time and memory.
+        with self._listing_lock:
+            stored = self._keys = self._keys or self.list_keys("")
         prefix = query["prefix"]
         after = query.get("continuation-token") or query.get("start-after", "")
         start = max(bisect_left(stored, prefix), bisect_right(stored, after))

@@ -118,7 +118,7 @@ def test_overhead_of_a_scan_without_alerts(
             finder = AuthorFinder(
                 state=state,
                 events=EventHistory(clients),
-                history=snapshots.get_history(state.ref),
+                history=snapshots.memory.history,
                 redact=redactor.sanitize_text,
             )
             comparison = Comparison(document=document, owner=None, author_finder=finder)
