@@ -16,6 +16,7 @@ from functools import cached_property
 from itertools import islice
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from driftwarden.core.element_cache import is_flat
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves
 
@@ -41,17 +42,17 @@ LIKELY_CANDIDATES: Final = 8
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
-def _hash_element(value: Any, depth: int = _MAX_HASH_DEPTH) -> int:
-    """Return a hash that is the same for any two values that are equal by `==`."""
-    if isinstance(value, str):
-        return hash(value)
+def _freeze(value: Any, depth: int = _MAX_HASH_DEPTH) -> Hashable:
+    """Return a hashable form that is equal for any two values that are equal by `==`."""
+    if isinstance(value, str | int | float):
+        return value
     if isinstance(value, Mapping) and depth:
-        return hash(frozenset((key, _hash_element(item, depth - 1)) for key, item in value.items()))
+        if is_flat(value):
+            return frozenset(value.items())
+        return frozenset((key, _freeze(item, depth - 1)) for key, item in value.items())
     if isinstance(value, list) and depth:
-        return hash(tuple(_hash_element(item, depth - 1) for item in value))
-    if isinstance(value, int | float):
-        return hash(value)
-    return 0
+        return tuple(_freeze(item, depth - 1) for item in value)
+    return None
 
 
 class ElementKey:
@@ -61,7 +62,7 @@ class ElementKey:
 
     def __init__(self, value: Any) -> None:
         self._value = value
-        self._hash = _hash_element(value)
+        self._hash = hash(_freeze(value))
 
     def __hash__(self) -> int:
         return self._hash

@@ -23,6 +23,11 @@ def is_literal(pattern: str) -> bool:
     return not _NOT_LITERAL.search(pattern)
 
 
+def get_literal_prefix(pattern: str) -> str:
+    """Return the text before the first wildcard, variable or mask. Whatever matches starts with it."""
+    return _NOT_LITERAL.split(pattern, maxsplit=1)[0]
+
+
 def includes_pattern(wide: str, narrow: str) -> bool:
     """Return whether `wide` matches every text that `narrow` matches."""
     if wide == narrow:
@@ -48,7 +53,7 @@ def _are_disjoint_texts(first: str, second: str) -> bool:
     for text, pattern in ((first, second), (second, first)):
         if is_literal(text):
             return not includes_pattern(re.sub(r"\*+", "*", _VARIABLE.sub("*", pattern)), text)
-    shorter, longer = sorted((_NOT_LITERAL.split(pattern)[0] for pattern in (first, second)), key=len)
+    shorter, longer = sorted(map(get_literal_prefix, (first, second)), key=len)
     return not longer.startswith(shorter)
 
 

@@ -64,6 +64,8 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
         others = []
         if change.parent:
             others = [item for item in list_or_empty(change.parent.expected) if item is not before]
+        if prop.is_resource_tags:
+            others = others[:1]  # Tags are independent. One is enough to show that the list is not empty.
         others = to_plain_text(others)
         before = _add_if_present(others, to_plain_text(before))
         after = _add_if_present(others, to_plain_text(after))

@@ -51,7 +51,7 @@ def hash_parts(finding: Finding) -> set[str]:
     shown = hide(finding)
     live = extract_statements(shown.live)
     if not live:
-        return _hash_fields(finding, list_changed_fields(finding))
+        return _hash_fields(finding, list_changed_fields(finding), _list_public_fields(shown))
     expected = shown.expected if shown.aligned is ABSENT else shown.aligned
     before = extract_statements(expected)
     after_grants = _index_grants(live)
@@ -89,8 +89,9 @@ def hash_minor_parts(finding: Finding) -> set[str]:
     level = finding.severity.built_in_level or finding.severity.level
     minor: set[str] = set()
     major: set[str] = set()
+    public = _list_public_fields(hide(finding))
     for field in finding.fields[:MAX_PARTS]:
-        parts = hash_statements(field.live) or _hash_fields(finding, [field])
+        parts = hash_statements(field.live) or _hash_fields(finding, [field], public)
         if field.level and not field.level.is_at_least(level):
             minor |= parts
         else:
@@ -138,12 +139,17 @@ def _hash_grant(key: tuple[str, str]) -> str:
     return hash_shown_value(key[0])[:_HASH_DIGITS]
 
 
-def _hash_fields(finding: Finding, fields: Collection[ChangedField]) -> set[str]:
+def _list_public_fields(shown: Finding) -> Collection[ChangedField] | None:
+    """Return the fields as a viewer sees them, or None if nothing of the finding is hidden."""
+    return list_changed_fields(shown) if shown.is_hidden else None
+
+
+def _hash_fields(
+    finding: Finding, fields: Collection[ChangedField], public: Collection[ChangedField] | None
+) -> set[str]:
     """List indexes are left out, because another edit can move the elements."""
     if len(fields) > MAX_PARTS:
         return {UNCOUNTED}
-    shown = hide(finding)
-    public = list_changed_fields(shown) if shown.is_hidden else fields
     parts = set()
     for field in fields:
         if has_masked([*field.steps, field.live]):
@@ -151,7 +157,7 @@ def _hash_fields(finding: Finding, fields: Collection[ChangedField]) -> set[str]
         names = [step for step in field.steps if isinstance(step, str)]
         sign = _REMOVED_FIELD if field.live is ABSENT else _ADDED
         value = field.expected if field.live is ABSENT else field.live
-        if field in public:
+        if public is None or field in public:
             parts.add(sign + hash_shown_value([names, value])[:_HASH_DIGITS])
         elif finding.value_key:
             parts.add(sign + finding.value_key.sign(format_for_hash([names, value]))[:_HASH_DIGITS])

@@ -56,7 +56,7 @@ def classify_leaves(change: Difference, resource_type: str, access_tags: frozens
 
     if expiry := classify_expiry(change, resource_type):
         severities.append(expiry)
-    if TAGS_RULE.severity in severities:
+    if access_tags and TAGS_RULE.severity in severities:
         access_keys = {key.lower() for key in access_tags}
         if get_changed_tag_keys(change) & access_keys:
             severities.append(ACCESS_TAG)
