@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -10,7 +9,7 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.stacks import StackId, StackRef
 from driftwarden.gate.stack_settings import RevertibleStack
-from driftwarden.scan.stack import StackScanDetails, scan_stacks
+from driftwarden.scan.stack import StackScanDetails
 from runtime.function import logger
 from runtime.nested_stacks import list_descendants
 from runtime.revert_settings import RevertEnvironment
@@ -38,28 +37,11 @@ def list_drifted_nested_stacks(
 
 def _is_clean(root: RevertibleStack, root_scan: StackScanDetails, stack: RevertibleStack) -> bool:
     try:
-        plan = stack.create_unconfirmed_plan(_scan(root, root_scan, stack))
+        plan = stack.create_unconfirmed_plan(root.scan_nested(stack, root_scan))
     except DriftwardenError as error:
         _log_failure(stack.ref, error)
         return False
     return not (plan.resources or plan.removals or plan.refused)
-
-
-def _scan(root: RevertibleStack, root_scan: StackScanDetails, stack: RevertibleStack) -> StackScanDetails:
-    """Use the root's source and rate limiter, so that concurrent scans stay within one share of a quota."""
-    if stack.reader_arn != root.reader_arn:
-        return stack.scan()
-    store = root.open_store()
-    access = root_scan.scanner.access
-    (scan,) = scan_stacks(
-        [store.load(stack.ref)],
-        store,
-        access.clients,
-        settings=replace(root_scan.settings, undeclared=stack.undeclared),
-        redactor=stack.redactor,
-        rate_limiter=access.rate_limiter,
-    )
-    return scan
 
 
 def _log_failure(ref: StackRef, error: DriftwardenError) -> None:

@@ -46,17 +46,17 @@ def _read_three_times(clients: Clients, service: str, region: str, read: Callabl
         return read(clients.probe_client(service, region))
     except (BotoCoreError, ClientError) as error:
         is_known_outage = time.time() < _outage_ends.get((service, region), 0)
-        if is_known_outage or not _suggests_outage(error):
+        if is_known_outage or not suggests_outage(error):
             raise
 
     try:
         return read(clients.single_attempt_client(service, region))
     except (BotoCoreError, ClientError) as error:
-        if _suggests_outage(error):
+        if suggests_outage(error):
             _outage_ends[service, region] = time.time() + _OUTAGE_SECONDS
         raise
 
 
-def _suggests_outage(error: Exception) -> bool:
+def suggests_outage(error: Exception | None) -> bool:
     """Match a server error and any failure of the network, such as a timeout or an unknown host."""
     return is_aws_unavailable(error) and get_error_code(error) not in THROTTLING_CODES

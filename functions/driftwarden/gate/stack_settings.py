@@ -16,6 +16,7 @@ from driftwarden.deployment.reverts import is_role_missing
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
+from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.apply.revert import Reverter
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.planner import plan_stack
@@ -65,10 +66,10 @@ class RevertibleStack:
     def create_plan(self, scan: StackScanDetails) -> PlanContent:
         """Plan a revert of the drift in `scan`.
 
-        Raises the errors of `StackSource.confirm_current` and `OtherStacks.require_in_time`.
+        Raises the errors of `StackSource.confirm_current` and `OtherStacks.require_finished`.
         """
         plan = self.create_unconfirmed_plan(scan)
-        scan.state.other_stacks.require_in_time()
+        scan.state.other_stacks.require_finished()
         scan.confirm_current(self._store)
         return plan
 
@@ -87,13 +88,29 @@ class RevertibleStack:
             StateError: The stack's state could not be loaded.
             ConfigurationError: The credentials are not valid.
         """
-        store = self._store
         settings = self._build_scan_settings()
-        store.get_other_stacks(self.ref, refresh=True)  # A second scan must list them again.
-        (scan_result,) = scan_stacks(
-            [store.load(self.ref)], store, self._clients, settings=settings, redactor=self.redactor
+        self._store.get_other_stacks(self.ref, refresh=True)  # A second scan must list them again.
+        return self._scan(self, settings)
+
+    def scan_nested(self, nested: RevertibleStack, own_scan: StackScanDetails) -> StackScanDetails:
+        """Scan a nested stack like `scan`. Concurrent scans stay within this stack's share of a quota."""
+        if nested.reader_arn != self.reader_arn:
+            return nested.scan()
+        settings = replace(own_scan.settings, undeclared=nested.undeclared)
+        return self._scan(nested, settings, own_scan.scanner.access.rate_limiter)
+
+    def _scan(
+        self, stack: RevertibleStack, settings: ScanSettings, rate_limiter: RateLimiter | None = None
+    ) -> StackScanDetails:
+        (scan,) = scan_stacks(
+            [self._store.load(stack.ref)],
+            self._store,
+            self._clients,
+            settings=settings,
+            redactor=stack.redactor,
+            rate_limiter=rate_limiter,
         )
-        return scan_result
+        return scan
 
     def scan_for_revert(self) -> StackScanDetails:
         """Scan like `scan`, but refuse a stack that allows no revert before or after the reads.

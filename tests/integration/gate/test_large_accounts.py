@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
 import threading
 from collections import Counter
+from copy import deepcopy
 from unittest.mock import Mock
 
 import pytest
@@ -15,6 +17,7 @@ from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.apply import revert
 from driftwarden.remediation.apply.worker import RevertWorker
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.state.cloudformation.source import CloudFormationSource
 from driftwarden.state.lock import StackLock
 from driftwarden.state.ownership import summaries
 from tests.support.cli.runner import invoke_cli_without_capsys
@@ -27,8 +30,9 @@ from tests.support.gate.busy_account import (
     request_revert,
 )
 from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.tool_estate import build_queue
-from tests.support.ui.deployment import empty, finding, shop
+from tests.support.ui.deployment import REGION, empty, finding, shop
 
 __all__ = ["empty", "finding", "memory_environment", "shop"]
 
@@ -118,8 +122,81 @@ class TestOtherStacks:
             return run(self, job)
 
         monkeypatch.setattr(RevertWorker, "run", deploy_first)
-        assert invoke(shop, shop.gate.execute, plan, is_cold=False) == {"results": {"failed": 1}}
+        with pytest.raises(DeadlineExceededError):
+            invoke(shop, shop.gate.execute, plan, is_cold=False)
         assert not count(shop)["SetQueueAttributes"]
+        assert not count(shop, "results/")["PutObject"]
+
+
+def fail_requests(deployment, monkeypatch, operation, code, stack=""):
+    """Fail the handlers' requests for an operation on the stacks with `stack` in their name."""
+    respond = deployment._respond_to_handler
+
+    def fail(name, request):
+        if name == operation and stack in request.get("StackName", ""):
+            raise build_client_error(code)
+        return respond(name, request)
+
+    monkeypatch.setattr(deployment, "_respond_to_handler", fail)
+
+
+class TestUnreadableStacks:
+    WARNING = f"stack Shed ({REGION}) could not be read, and may declare this resource too"
+
+    @pytest.fixture(autouse=True)
+    def _shed(self, shop):
+        kind, url, _ = build_queue("Shop")
+        shop.account.deploy("Shed", Shared=(kind, url, {}))
+
+    @pytest.mark.parametrize(
+        ("operation", "code"), [("ListStackResources", "AccessDenied"), ("GetTemplate", "ValidationError")]
+    )
+    def test_the_approver_is_told_and_can_still_revert(self, shop, finding, monkeypatch, operation, code):
+        fail_requests(shop, monkeypatch, operation, code, "Shed")
+        summaries._cache.clear()
+        plan = approve_revert(shop, findings=[finding])
+        assert self.WARNING in " ".join(shop.gate_emails[0].split())
+        assert invoke(shop, shop.gate.execute, plan) == {"results": {"reverted": 1}}
+
+    def test_a_removal_names_them_too(self, shop, monkeypatch):
+        shop.scan()
+        shop.edit_queue(DelaySeconds=5)
+        fail_requests(shop, monkeypatch, "ListStackResources", "AccessDenied", "Shed")
+        summaries._cache.clear()
+        request_revert(shop, source="cloudformation", removals=True)
+        assert self.WARNING in " ".join(shop.gate_emails[0].split())
+
+    def test_a_denied_listing_is_named(self, shop, finding, monkeypatch):
+        fail_requests(shop, monkeypatch, "ListStacks", "AccessDenied")
+        request_revert(shop, findings=[finding])
+        assert f"the stacks in {REGION} could not be read" in " ".join(shop.gate_emails[0].split())
+
+    def test_a_broken_template_does_not_matter_if_the_stack_lacks_the_resource(
+        self, shop, finding, monkeypatch
+    ):
+        deploy_other_stacks(shop, 1)
+        fail_requests(shop, monkeypatch, "GetTemplate", "ValidationError", "App0")
+        summaries._cache.clear()
+        request_revert(shop, findings=[finding])
+        assert "could not be read" not in " ".join(shop.gate_emails[0].split())
+
+    def test_an_approval_does_not_cover_a_stack_that_became_unreadable(self, shop, finding, monkeypatch):
+        plan = approve_revert(shop, findings=[finding])
+        fail_requests(shop, monkeypatch, "ListStackResources", "AccessDenied", "Shed")
+        assert invoke(shop, shop.gate.execute, plan) == {"results": {"changedSincePlanned": 1}}
+        assert not count(shop)["SetQueueAttributes"]
+
+    @pytest.mark.parametrize(("operation", "stack"), [("ListStacks", ""), ("GetTemplate", "Shed")])
+    def test_throttling_is_left_to_a_retry(self, shop, finding, operation, stack):
+        plan = approve_revert(shop, findings=[finding])
+        with pytest.MonkeyPatch.context() as patch:
+            fail_requests(shop, patch, operation, "Throttling", stack)
+            with pytest.raises(DeadlineExceededError, match="Throttling"):
+                invoke(shop, shop.gate.plan, findings=[finding])
+            with pytest.raises(DeadlineExceededError, match="Throttling"):
+                invoke(shop, shop.gate.execute, plan)
+        assert not count(shop)["SetQueueAttributes"]
+        assert invoke(shop, shop.gate.execute, plan) == {"results": {"reverted": 1}}
 
 
 class TestBatches:
@@ -153,6 +230,63 @@ class TestBatches:
             "results": {"reverted": 8, "changedSincePlanned": 2}
         }
         assert count(empty)["SetQueueAttributes"] == 8
+
+    def deploy_before_first_write(self, empty, patch, deploy):
+        """Call `deploy` once, when the first resource has been recorded as started."""
+        store = AuditStore.put_initial_result
+        pending, lock = [deploy], threading.Lock()
+
+        def put(self, result):
+            store(self, result)
+            with lock:
+                if pending:
+                    pending.pop()()
+
+        patch.setattr(AuditStore, "put_initial_result", put)
+
+    def test_unwritten_resources_of_a_batch_see_a_finished_deploy(self, empty, plan, monkeypatch):
+        def remove_two_queues():
+            live = deepcopy(empty.account.resources)
+            empty.account.deploy("Shop", **{f"Q{n:03}": build_queue(f"q{n}") for n in range(1, 9)})
+            empty.account.resources.update(live)  # A stack update leaves unchanged resources as they are.
+
+        self.deploy_before_first_write(empty, monkeypatch, remove_two_queues)
+        results = invoke(empty, empty.gate.execute, plan)["results"]
+        assert results == {"reverted": 8, "changedSincePlanned": 2}
+
+    def test_unwritten_resources_of_a_batch_wait_for_a_running_deploy(self, empty, plan):
+        def refuse(*_):
+            raise LockHeld("Stack Shop is being deployed.")
+
+        with pytest.MonkeyPatch.context() as patch, pytest.raises(LockHeld):
+            self.deploy_before_first_write(
+                empty, patch, lambda: patch.setattr(CloudFormationSource, "check_writable", refuse)
+            )
+            invoke(empty, empty.gate.execute, plan)
+        assert not count(empty)["SetQueueAttributes"]
+
+        empty.edit_queue("q0", VisibilityTimeout=61)
+        results = invoke(empty, empty.gate.execute, plan)["results"]
+        assert results == {"reverted": 9, "changedSincePlanned": 1}
+        # Each start is on record before its write, also where it replaces a withdrawn one.
+        bodies = [
+            json.loads(r["Body"]) for _, r in empty.handler_requests if "Body" in r and "results/" in r["Key"]
+        ]
+        assert sum(body["status"] == "started" and bool(body["sent"]) for body in bodies) > 9
+
+    def test_a_resource_does_not_overtake_a_postponed_dependency(self, empty, plan, monkeypatch):
+        run = RevertWorker.run
+
+        def postpone_first(self, job):
+            if job.logical_id == "Q000":
+                return job.postpone(DeadlineExceededError("Throttled."))
+            return run(self, job)
+
+        monkeypatch.setattr(RevertWorker, "run", postpone_first)
+        monkeypatch.setattr(revert, "find_dependencies", lambda names, _: {n: {"Q000"} - {n} for n in names})
+        with pytest.raises(DeadlineExceededError):
+            invoke(empty, empty.gate.execute, plan)
+        assert not count(empty)["SetQueueAttributes"]
 
     def test_a_lost_lock_leaves_the_later_batches_to_a_retry(self, empty, plan, monkeypatch):
         def refuse(*_):

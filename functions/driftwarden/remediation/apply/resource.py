@@ -105,7 +105,8 @@ class ResourceReverter:
             work = Replanner(job, scanned, self.scanner, self.settings, self.check_access).plan()
         except PlanNotApplicable as error:
             return job.build_result(error.status, error.reason)
-        self.scanner.context.other_stacks.require_in_time()
+        finally:  # An unfinished search also makes the new plan differ, which a retry can mend.
+            self.scanner.context.other_stacks.require_finished()
 
         if work.update is None:
             return self._finish_without_update(job, scanned, work.children)

@@ -27,6 +27,7 @@ class StackIndex:
         options: The storage and the time limit.
 
     Attributes:
+        listing_error: Why the stacks could not be listed.
         is_denied: Whether the listing was refused, which a retry would not change.
     """
 
@@ -35,7 +36,7 @@ class StackIndex:
         self._options = options
         self._lock = threading.RLock()
         self._summaries: StackSummaries | None = None
-        self._listing_failure = ""
+        self.listing_error: StateError | None = None
         self.is_denied = False
         self._answered_queries: set[tuple[str, StackRef, str]] = set()
         self._decoded_by_type: dict[str, list[ForeignResource]] = {}
@@ -73,22 +74,29 @@ class StackIndex:
         """Return why stacks could not be checked so far, by ARN or state URI. See also `LISTING_KEY`."""
         with self._lock:
             self._load((), excluded)
-            if self._listing_failure:
-                return {LISTING_KEY: self._listing_failure}
+            if self.listing_error:
+                return {LISTING_KEY: str(self.listing_error)}
             return self._get_summaries().list_failures(excluded)
 
-    def count_timed_out(self) -> int:
-        """Return how many stacks were skipped so far because of the time limit. Makes no request."""
+    def list_postponed(self) -> list[str]:
+        """Return why stacks were skipped so far that a retry may read. Makes no request."""
+        with self._lock:
+            return [*self._summaries.postponed] if self._summaries else []
+
+    def list_unchecked(
+        self, type_names: Collection[str], wanted_id: str, excluded: StackRef
+    ) -> list[StackRef]:
+        """Return the stacks that were unreadable so far and may have such a resource. Makes no request."""
         with self._lock:
             if self._summaries is None:
-                return 0
-            return self._summaries.count_timed_out()
+                return []
+            return list(self._summaries.list_unchecked(type_names, wanted_id, excluded))
 
     def list_deploying(self) -> list[StackRef]:
         """Return the stacks that are being deployed. A failed listing is reported by `list_failures`."""
         with self._lock:
             self._get_summaries()
-            if self._listing_failure:
+            if self.listing_error:
                 return []
             return self.loader.list_deploying()
 
@@ -104,7 +112,7 @@ class StackIndex:
                 listed = self.loader.list_stacks()
             except StateError as error:
                 listed = {}
-                self._listing_failure = str(error)
+                self.listing_error = error
                 self.is_denied = get_error_code(error.__cause__) in NO_REGION_ACCESS_CODES
             self._summaries = StackSummaries(self.loader, listed, self._options)
         return self._summaries

@@ -13,11 +13,13 @@ from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 from driftwarden.aws.clients import Clients
+from driftwarden.aws.errors import is_aws_unavailable
+from driftwarden.aws.fail_fast import suggests_outage
 from driftwarden.aws.regions import list_enabled_regions
 from driftwarden.core.answer import NO, Answer
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DeadlineExceededError, StateError, ValueUnavailable
-from driftwarden.core.formatting.names import format_count, format_untrusted, truncate_list
+from driftwarden.core.formatting.names import format_count, format_stack_name, format_untrusted, truncate_list
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.resources.spec.sdk_calls import SDK_CALL_TYPE
@@ -26,7 +28,7 @@ from driftwarden.state.keys import StateKeys
 from driftwarden.state.ownership.cdkd import CdkdDeclarations
 from driftwarden.state.ownership.declarations import build_deploying_answer
 from driftwarden.state.ownership.index import LISTING_KEY, StackIndex
-from driftwarden.state.ownership.summaries import IndexOptions
+from driftwarden.state.ownership.summaries import TIMED_OUT, IndexOptions
 
 FUNCTION_TIMEOUT: Final = 240.0
 """Seconds per source that a Lambda function may spend on loading other stacks, out of its 15 minutes."""
@@ -46,6 +48,10 @@ _CROSS_REGION_TYPES: Final = (
 )
 """Prefixes of the types that can attach something to a resource of a stack in another region."""
 
+_OUT_OF_TIME: Final = (
+    "Time ran out. Request the revert again now, or use `driftwarden drift --revert`, which has no time "
+    "limit."
+)
 _EMPTY_LISTING: Final = "The listing of stacks is empty, although it must contain this one. Try again."
 
 
@@ -100,7 +106,7 @@ class OwnershipLookup:
         keys: StateKeys,
         options: OwnershipOptions,
     ) -> None:
-        self.bucket_failure = ""
+        self.bucket_error: StateError | None = None
         self._clients = clients
         self._get_bucket = get_bucket
         self._keys = keys
@@ -155,18 +161,19 @@ class OwnershipLookup:
             )
         return [index for index in indexes if not index.is_denied]
 
-    def count_timed_out(self) -> int:
-        """Return how many stacks were skipped so far because of the time limit. Makes no request."""
+    def list_opened(self, region: str) -> tuple[list[StackIndex], list[StackIndex]]:
+        """Return the indexes used so far: those with a region's stacks, and those of other regions."""
         with self._lock:
-            indexes = [*self._cdkd, *self._regions.values()]
-        return sum(index.count_timed_out() for index in indexes)
+            remote = dict(self._regions)
+            own = [*self._cdkd, remote.pop(region)] if region in remote else [*self._cdkd]
+        return own, [index for index in remote.values() if not index.is_denied]
 
     def _open_bucket(self) -> None:
         try:
             if bucket := self._get_bucket():
                 self._cdkd = [StackIndex(CdkdDeclarations(bucket, self._keys), self._options)]
         except StateError as error:
-            self.bucket_failure = str(error)
+            self.bucket_error = error
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,19 +187,39 @@ class _IndexedStacks(OtherStacks):
         return self._find(type_names)
 
     def find_by_id(self, type_name: str, physical_id: str) -> Iterator[ForeignResource]:
-        # Imported lazily, as in `get_indexes`.
-        from driftwarden.state.template.identifiers import keeps_listed_id
-
-        wanted_id = physical_id if keeps_listed_id(type_name) else ""
+        wanted_id = _select_listed_id([type_name], physical_id)
         return (other for other in self._find([type_name], wanted_id) if other.physical_id == physical_id)
 
-    def require_in_time(self) -> None:
-        if count := self.lookup.count_timed_out():
-            raise DeadlineExceededError(
-                f"Time ran out with {format_count(count, 'other stack')} left to check, and another stack "
-                f"may declare what this revert of {self.ref.name} would change. Request the revert again "
-                "now, or use `driftwarden drift --revert`, which has no time limit."
+    def require_finished(self) -> None:
+        own, remote = self.lookup.list_opened(self.ref.region)
+        errors = [self.lookup.bucket_error, *(index.listing_error for index in own)]
+        # Another region's outage can last for hours, and must not hold up the revert of a role.
+        errors += (index.listing_error for index in remote if not suggests_outage(index.listing_error))
+        if error := next(filter(is_aws_unavailable, errors), None):
+            problem = f"the other stacks could not be listed. {error}"
+        elif reasons := [reason for index in own + remote for reason in index.list_postponed()]:
+            problem = f"the search ended with {format_count(len(reasons), 'other stack')} left to check. "
+            problem += reasons[0].replace(TIMED_OUT, _OUT_OF_TIME)
+        else:
+            return
+        raise DeadlineExceededError(
+            f"Another stack may declare what this revert of {self.ref.name} would change, and {problem}"
+        )
+
+    def list_unchecked(self, type_names: Collection[str], physical_id: str = "") -> list[str]:
+        own, remote = self.lookup.list_opened(self.ref.region)
+        is_global = bool(_select_cross_region(type_names))
+        wanted_id = _select_listed_id(type_names, physical_id)
+        names = ["the stacks in cdkd's state bucket"] if self.lookup.bucket_error else []
+        for index in own + remote if is_global else own:
+            if index.listing_error:
+                names.append(f"the stacks in {index.loader.description}")
+            names += (
+                f"stack {format_stack_name(ref)}"
+                for ref in index.list_unchecked(type_names, wanted_id, self.ref)
+                if is_global or self._may_share_region(ref)
             )
+        return sorted(set(names))
 
     def _find(self, type_names: Collection[str], wanted_id: str = "") -> Iterator[ForeignResource]:
         if not type_names:
@@ -220,8 +247,8 @@ class _IndexedStacks(OtherStacks):
                     return build_deploying_answer(ref)
 
         problems = []
-        if self.lookup.bucket_failure:
-            problems.append(self.lookup.bucket_failure)
+        if self.lookup.bucket_error:
+            problems.append(str(self.lookup.bucket_error))
         for index in indexes.list_all() + self._load_remote(cross_region_types):
             if failures := index.list_failures(self.ref):
                 problems.append(_format_failures(failures))
@@ -247,6 +274,14 @@ class _IndexedStacks(OtherStacks):
         if not cross_region_types:
             return []
         return self.lookup.load_remote_indexes(self.ref, cross_region_types, wanted_id)
+
+
+def _select_listed_id(type_names: Collection[str], physical_id: str) -> str:
+    """Return the id if a stack's resource list can rule it out, or else ""."""
+    # Imported lazily, as in `get_indexes`.
+    from driftwarden.state.template.identifiers import keeps_listed_id
+
+    return physical_id if all(map(keeps_listed_id, type_names)) else ""
 
 
 def _select_cross_region(type_names: Collection[str]) -> list[str]:

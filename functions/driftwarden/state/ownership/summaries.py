@@ -9,11 +9,12 @@ from __future__ import annotations
 import math
 import random
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final, Protocol
 
+from driftwarden.aws.errors import is_aws_unavailable
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
 from driftwarden.core.stacks import StackRef
@@ -23,7 +24,7 @@ from driftwarden.state.ownership.storage import IndexStorage
 
 _MANY_STACKS: Final = 10
 """Fewer stacks are read in about a second, which is worth neither a search for the index nor a note."""
-_TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
+TIMED_OUT: Final = "It was not read within the time limit of an ownership check. Try again."
 
 
 _cache: Final[dict[tuple[str, str], IndexContent]] = {}
@@ -84,6 +85,9 @@ class StackSummaries:
         loader: Loads the stacks.
         listed: The result of `loader.list_stacks`.
         options: The storage and the time limit.
+
+    Attributes:
+        postponed: Why stacks were skipped that a retry may read, as after throttling or the time limit.
     """
 
     def __init__(
@@ -93,6 +97,7 @@ class StackSummaries:
         options: IndexOptions,
     ) -> None:
         self.listed = listed
+        self.postponed: list[str] = []
         self._loader = loader
         self._storage = options.storage
         if options.find_storage and len(listed) >= _MANY_STACKS:
@@ -139,12 +144,24 @@ class StackSummaries:
             self._load_stacks(holders, type_names)
         return may_have_changed or bool(holders)
 
-    def count_timed_out(self) -> int:
-        """Return how many stacks were skipped because of the time limit."""
-        return sum(failure == _TIMED_OUT for failure in self._failures.values())
+    def list_unchecked(
+        self, type_names: Collection[str], wanted_id: str, excluded: StackRef
+    ) -> Iterator[StackRef]:
+        """Yield the unreadable stacks, except those whose resource lists rule out such a resource."""
+        for key in self.list_failures(excluded):
+            stack = self._content.stacks.get(key)
+            if stack is None or stack.failure:
+                yield (stack or self.listed[key]).ref
+            elif any(
+                not stack.has_loaded([name]) and (not wanted_id or stack.may_have(name, wanted_id))
+                for name in type_names
+            ):
+                yield stack.ref
 
     def list_failures(self, excluded: StackRef) -> dict[str, str]:
         """Return why stacks other than `excluded` are unreadable, by key."""
+        if not (self._failures or any(stack.failure for stack in self._content.stacks.values())):
+            return {}  # A plan asks for each of its resources.
         stacks = self.get_loaded()
         failures = {key: stack.failure for key, stack in stacks.items()} | self._failures
         return {
@@ -218,13 +235,16 @@ class StackSummaries:
     def _load_stack(self, type_names: Collection[str], deadline: float, key: str) -> bool:
         """Load a stack or record its failure. Return whether a later check can reuse the result."""
         if time.monotonic() >= deadline:
-            self._failures[key] = _TIMED_OUT
+            self._failures[key] = TIMED_OUT
+            self.postponed.append(TIMED_OUT)
             return False
         loaded_types = self._content.stacks.get(key, self.listed[key]).loaded_types
         try:
             stack = self._loader.load(key, {*type_names, *loaded_types})
         except StateError as error:
             self._failures[key] = str(error)
+            if is_aws_unavailable(error):
+                self.postponed.append(str(error))
             return False
         self._content.stacks[key] = stack
         return bool(stack.revision)
