@@ -30,9 +30,10 @@ from driftwarden.core.unmanaged import MAX_RETRY_TIME
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
 from driftwarden.fleet.discovery.comparison import InventoryChanges
+from driftwarden.fleet.discovery.definition import FleetDefinition
 from driftwarden.fleet.discovery.inventory import CreationSearch, FleetMember, StackInventory
 from driftwarden.fleet.discovery.marks import RUN_OVERLAP
-from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource
+from driftwarden.fleet.discovery.sources import StateSource
 from driftwarden.reports.document import Notice
 from driftwarden.secrets.text.references import MASK
 from driftwarden.storage.s3 import ReportBucket

@@ -15,9 +15,10 @@ from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import SourceKind, StackId, list_lineage
 from driftwarden.deployment.lookup import Deployment, FleetScanTarget, StackScanTarget
+from driftwarden.fleet.discovery.definition import FleetDefinition
 from driftwarden.fleet.discovery.inventory import StackInventory
 from driftwarden.fleet.discovery.listing import list_readable_stacks
-from driftwarden.fleet.discovery.sources import FleetDefinition, StateSource, build_region_source
+from driftwarden.fleet.discovery.sources import StateSource, build_region_source
 from driftwarden.state.keys import DEFAULT_PREFIX
 from driftwarden.storage.keys import FLEETS, HISTORIES
 from driftwarden.storage.s3 import ReportBucket

@@ -2,7 +2,7 @@
 
 Each run of a fleet goes through these modules:
 
-1. `discovery/sources.py` and `discovery/listing.py` list the stacks of each account.
+1. `discovery/definition.py` and `discovery/listing.py` list the stacks of each account.
 2. `discovery/comparison.py` compares them with the stored inventory.
 3. `discovery/marks.py` reads event history, to find the stacks that need a scan.
 """

@@ -17,7 +17,7 @@ from typing import Any, Final
 import time_machine
 
 from driftwarden.core.formatting.timestamps import format_timestamp
-from driftwarden.fleet.discovery.sources import FleetDefinition
+from driftwarden.fleet.discovery.definition import FleetDefinition
 from scripts.demo.walkthrough import CheckFailed
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from scripts.invoke import SCANNER, LocalContext

@@ -9,7 +9,7 @@ import pytest
 
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.discovery.sources import build_fleet_sources
+from driftwarden.fleet.discovery.definition import build_fleet_sources
 from driftwarden_cdk.config.models import load_config
 from driftwarden_cdk.config.review import iter_warnings, reject_placeholders
 from tests.support.paths import ROOT

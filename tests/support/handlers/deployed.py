@@ -11,7 +11,7 @@ from pydantic.alias_generators import to_camel
 
 import coordinate_fleet.handler
 import scan_stack.handler
-from driftwarden.fleet.discovery.sources import FleetDefinition
+from driftwarden.fleet.discovery.definition import FleetDefinition
 from driftwarden.fleet.settings import SETTINGS_ENV_VAR, ScannerSettings
 
 _SETTING_KEYS = {to_camel(name) for name in ScannerSettings.model_fields}

@@ -95,3 +95,10 @@ def test_status_imports_neither_the_scan_nor_the_pages() -> None:
     program = "import sys, driftwarden.cli.main, driftwarden.cli.commands.status.run; print(*sys.modules)"
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert {"driftwarden.scan.stack", "driftwarden.pages"}.isdisjoint(result.stdout.split())
+
+
+def test_status_does_not_build_the_models_of_the_configuration():
+    """Pydantic parses their source for the docstrings, which is slow."""
+    program = "import sys, driftwarden.cli.commands.status.run; print(*sys.modules)"
+    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert "driftwarden.fleet.discovery.definition" not in result.stdout.split()

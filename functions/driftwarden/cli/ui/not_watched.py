@@ -18,8 +18,8 @@ from driftwarden.core.formatting.names import format_s3_uri, truncate_list
 from driftwarden.core.formatting.timestamps import has_elapsed, parse_timestamp
 from driftwarden.deployment.lookup import Deployment, FleetScanTarget
 from driftwarden.findings.notices.rules import RuleFileFacts
+from driftwarden.fleet.discovery.definition import FleetDefinition
 from driftwarden.fleet.discovery.inventory import StackInventory
-from driftwarden.fleet.discovery.sources import FleetDefinition
 from driftwarden.pages.status import MAX_ROWS, summarize_status
 from driftwarden.state.keys import ControlKeys
 from driftwarden.status.edits import StackEdit

@@ -8,7 +8,7 @@ from pydantic import BaseModel
 
 from driftwarden.core.stack_query import ALL_REGIONS
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.fleet.discovery.sources import FleetDefinition, RegionPattern
+from driftwarden.fleet.discovery.definition import FleetDefinition, RegionPattern
 
 
 class _Table(BaseModel):
