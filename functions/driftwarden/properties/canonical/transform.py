@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from functools import cache, lru_cache
 from threading import Lock
 from typing import Any, Final
@@ -23,12 +23,12 @@ _EVALUATION_LOCK: Final = Lock()
 """Evaluation stores its input on the compiled expression, which all threads share."""
 
 
-def matches_transform(expressions: Iterable[str], scope: Any, actual: Any) -> bool:
+def matches_transform(expressions: Collection[str], scope: Any, actual: Any) -> bool:
     """Return whether any expression, evaluated on `scope`, equals the live value.
 
     Results are not treated as regular expressions, and a missing live value never matches.
     """
-    if actual is ABSENT or actual is None:
+    if not expressions or actual is ABSENT or actual is None:
         return False
     json_scope = prune(scope, _is_json)
     return any(_evaluate(expression, json_scope) == actual for expression in expressions)
