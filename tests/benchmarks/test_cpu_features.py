@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from driftwarden.core.model import Properties
 from driftwarden.core.rules.rule_file import parse_rules
 from tests.benchmarks.features import deploy, list_sizes, run_command
 from tests.benchmarks.figures import Record, RecordFeature, measure
@@ -20,6 +21,7 @@ from tests.benchmarks.sizes import choose
 from tests.support.memory.fixtures import set_memory_environment
 from tests.support.memory.single_resource import SingleResource
 from tests.support.memory.tool_estate import REGION, build_queue
+from tests.support.scan.long_lists import build_security_group
 
 _PLACE = ("--source", "cloudformation", "--stack-region", REGION)
 _PLAIN_APP = """
@@ -55,25 +57,92 @@ def test_parsing_rules(record_feature: RecordFeature) -> None:
     )
 
 
+def format_cidr(number: int, is_edited: bool) -> str:
+    return f"{10 + is_edited}.{number // 256}.{number % 256}.0/24"
+
+
+def scan_edited(resource_type: str, declared: Properties, untouched: Properties, edited: Properties) -> float:
+    with pytest.MonkeyPatch.context() as patch:
+        set_memory_environment(patch)
+        resource = SingleResource(patch, resource_type, declared)
+        assert resource.scan(untouched) == []
+        measured = measure(lambda: resource.scan(edited))
+    assert measured.result
+    return measured.cpu_seconds
+
+
 def scan_security_group(length: int) -> float:
-    def build(edited_octet: int) -> dict[str, object]:
-        cidrs = (f"{(10, edited_octet)[n % 2]}.{n // 256}.{n % 256}.0/24" for n in range(length))
+    def build(has_edits: bool) -> Properties:
+        cidrs = (format_cidr(number, has_edits and number % 2 == 1) for number in range(length))
         rules = [{"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "CidrIp": cidr} for cidr in cidrs]
         return {"GroupDescription": "web", "SecurityGroupIngress": rules}
 
-    with pytest.MonkeyPatch.context() as patch:
-        set_memory_environment(patch)
-        group = SingleResource(patch, "AWS::EC2::SecurityGroup", build(10))
-        assert group.scan(build(10)) == []
-        measured = measure(lambda: group.scan(build(11)))
-    assert measured.result
-    return measured.cpu_seconds
+    return scan_edited("AWS::EC2::SecurityGroup", build(False), build(False), build(True))
 
 
 def test_security_group_with_half_of_its_rules_edited(record_feature: RecordFeature) -> None:
     usual, large = ({"cpu_seconds": scan_security_group(length)} for length in list_sizes(100))
     name = "Scanning a security group of 100 rules, half of them edited"
     record_feature(name, usual, large, floor="A scan of 100 edits")
+
+
+def scan_reformatted_rules(length: int) -> float:
+    """EC2 returns the rules in another order, with a name for the protocol and numbers for the ports."""
+    case = build_security_group(length)
+    rules = [
+        rule | {"CidrIp": format_cidr(number, True)} if number % 5 == 0 else rule
+        for number, rule in enumerate(case.untouched["SecurityGroupIngress"])
+    ]
+    edited = {**case.untouched, "SecurityGroupIngress": rules}
+    return scan_edited(case.resource_type, case.declared, case.untouched, edited)
+
+
+def scan_routing_rules(length: int) -> float:
+    def build(edits: int) -> Properties:
+        rules = [
+            {
+                "RoutingRuleCondition": {"KeyPrefixEquals": f"old{number}/"},
+                "RedirectRule": {"ReplaceKeyPrefixWith": f"new{number}-{number % 2 * edits}/"},
+            }
+            for number in range(length)
+        ]
+        return {"WebsiteConfiguration": {"IndexDocument": "index.html", "RoutingRules": rules}}
+
+    return scan_edited("AWS::S3::Bucket", build(0), build(0), build(1))
+
+
+def scan_statements(length: int) -> float:
+    def build(edits: int) -> Properties:
+        actions = ["s3:GetObject", "s3:PutObject"]
+        statements = [
+            {"Effect": "Allow", "Action": actions[: 1 + n % 2 * edits], "Resource": f"arn:aws:s3:::b{n}/*"}
+            for n in range(length)
+        ]
+        return {"PolicyDocument": {"Version": "2012-10-17", "Statement": statements}}
+
+    return scan_edited("AWS::IAM::ManagedPolicy", build(0), build(0), build(1))
+
+
+def scan_tags(length: int) -> float:
+    def build(edits: int) -> Properties:
+        return {"Tags": [{"Key": f"key{n}", "Value": f"value{n + n % 2 * edits}"} for n in range(length)]}
+
+    return scan_edited("AWS::SQS::Queue", build(0), build(0), build(1))
+
+
+@pytest.mark.parametrize(
+    ("name", "scan"),
+    [
+        ("30 security group rules in EC2's form, a fifth of them edited", scan_reformatted_rules),
+        ("30 routing rules, half of them edited", scan_routing_rules),
+        ("30 policy statements, half of them edited", scan_statements),
+        ("30 tags, half of them edited", scan_tags),
+    ],
+)
+def test_list_with_many_edits(record_feature: RecordFeature, name: str, scan: Callable[[int], float]) -> None:
+    scan(2)  # Imports the rules for this type.
+    usual, large = ({"cpu_seconds": scan(length)} for length in list_sizes(30))
+    record_feature(f"Scanning {name}", usual, large, floor="A scan of as many edits")
 
 
 def use_edited_stack(size: int, folder: Path) -> Iterator[tuple[str, Callable[[], bool]]]:
