@@ -67,7 +67,8 @@ class StackSource(Protocol):
     def pin_stacks(self, regions: Iterable[str]) -> None:
         """Describe all stacks of the regions at once, if that saves a request for each stack.
 
-        The source then misses later stack updates, so it must not be used for a scan or a write.
+        Lookups and `load` then use those descriptions. The first check for a stack update discards them, so
+        the guards of a scan or a write never see them.
         """
         return
 

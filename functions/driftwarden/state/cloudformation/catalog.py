@@ -43,6 +43,7 @@ class StackCatalog:
         self._other_regions: dict[str, StackCatalog] = {}
         self._pinned: dict[str, StackDescription] = {}
         self._pinned_parents: set[str] = set()
+        self._must_be_current = False
 
     def add_warning(self, problem: str, error: StateError) -> None:
         """Record what could not be read. If AWS denied that, `denial` keeps the error."""
@@ -58,17 +59,24 @@ class StackCatalog:
         return self._other_regions.setdefault(region, catalog)
 
     def pin_descriptions(self) -> None:
-        """Describe all stacks at once, and use that from now on. A later stack update goes unnoticed."""
-        if self._pinned:
+        """Describe all stacks at once, and use those descriptions until `require_current` is called."""
+        if self._pinned or self._must_be_current:
             return
         with suppress(StateError):  # The caller may be allowed to describe only some stacks.
             stacks = list(map(StackDescription, self.api.describe_all()))
             self._pinned_parents = {stack.parent_arn for stack in stacks}
             self._pinned = {key: stack for stack in stacks for key in (stack.name, stack.arn)}
 
+    def require_current(self) -> None:
+        """Stop using pinned descriptions for good, also those that another thread is still fetching."""
+        self._must_be_current = True
+
+    def _get_pinned(self, stack: str) -> StackDescription | None:
+        return None if self._must_be_current else self._pinned.get(stack)
+
     def describe(self, stack: str) -> StackDescription:
         """Describe a stack by its ARN or its name in CloudFormation."""
-        return self._pinned.get(stack) or StackDescription(self.api.describe(stack))
+        return self._get_pinned(stack) or StackDescription(self.api.describe(stack))
 
     def get_contents(self, stack: StackDescription) -> StackContents:
         """Return the stack's contents. They are not cached while a deploy changes them."""
@@ -107,7 +115,7 @@ class StackCatalog:
         """Return the names of the stacks nested in `stack`, whose own name is `name`."""
 
         def list_children(arn: str) -> Mapping[str, str]:
-            if arn in self._pinned and arn not in self._pinned_parents:
+            if self._get_pinned(arn) and arn not in self._pinned_parents:
                 return {}
             with suppress(StateNotFound):
                 parent = stack

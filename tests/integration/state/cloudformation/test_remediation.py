@@ -7,6 +7,9 @@ from typing import Any
 import pytest
 from botocore.client import BaseClient
 
+from driftwarden.aws.clients import Clients
+from driftwarden.core.errors import StateConflict
+from driftwarden.scan.sources import open_source
 from tests.support.cloudformation.account import SHOP, Account
 
 REVERT = ("drift", "Shop", "--revert", "--yes")
@@ -116,6 +119,24 @@ def test_overlapping_deploy_stops_the_revert_and_is_reported(
     result = drifted.run(*REVERT)
     assert (result.status, len(writes)) == (2, 1)
     assert "may have overlapped" in result.out
+
+
+@pytest.mark.parametrize("guard", ["is_stale", "get_lock_status", "check_writable"])
+def test_pinned_descriptions_hide_no_deploy_from_a_guard(drifted: Account, guard: str) -> None:
+    source = open_source(SHOP.source, Clients(region=SHOP.region))
+    source.pin_stacks([SHOP.region])
+    state = source.load(SHOP)
+    drifted.deploy_queue({"DelaySeconds": 0})
+    assert source.load(SHOP).origin.etag == state.origin.etag
+
+    if guard == "is_stale":
+        assert source.is_stale(state)
+    elif guard == "get_lock_status":
+        assert source.get_lock_status(SHOP).revision != state.origin.etag
+    else:
+        with pytest.raises(StateConflict):
+            source.check_writable(SHOP, state.origin.etag)
+    assert source.load(SHOP).origin.etag != state.origin.etag
 
 
 def test_denied_revert_names_the_access_that_it_needs(drifted: Account) -> None:
