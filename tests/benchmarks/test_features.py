@@ -223,12 +223,19 @@ def use_new_account(deployment: MemoryDeployment, size: int, folder: Path) -> It
     yield Feature("`init`", 4, command("init", "-o", f"{folder}/b.toml"), "Wrote")
 
 
+def use_resources(deployment: MemoryDeployment, size: int, folder: Path) -> Iterator[Feature]:
+    deployment.watch("Shop", **{f"Queue{number}": build_queue(f"q{number}") for number in range(size)})
+    permissions = command("permissions", "Shop", "--revert", "--source", "cloudformation")
+    yield Feature("`permissions --revert`", 4, permissions, "sqs:SetQueueAttributes")
+
+
 SCENARIOS: list[tuple[int, str, Any]] = [
     (10, "listed stacks", use_listed_stacks),
     (5, "edits of a stack", use_edits),
     (20, "days of log", use_log),
     (10, "stacks of a fleet", use_fleet),
     (10, "unwatched stacks", use_new_account),
+    (20, "resources", use_resources),
 ]
 
 

@@ -109,12 +109,42 @@ def review_requests(meter: Meter, size: int) -> None:
     meter.run("`revert approve` for one", 6, "Approved.", "revert", "approve", plan_ids[0])
 
 
+def send_notices(meter: Meter, size: int) -> None:
+    gate = meter.deployment.gate
+    edit_queues(meter.deployment, size)
+    plan = request_revert(meter.deployment, source="cloudformation")
+    meter.invoke("Remind the approvers", 5, "True", lambda: gate.remind(plan))
+    with meter.deployment.enter_handler():
+        gate.decide(plan)
+    locked = {"Error": "LockHeld", "Cause": '{"errorMessage": "Stack Shop is being deployed."}'}
+    meter.invoke("Say that a revert waits", 4, "'notified': True", lambda: gate.wait(plan, **locked))
+
+
+def approve_together(meter: Meter, size: int) -> None:
+    deployment = meter.deployment
+    plan_ids = []
+    for name in (f"App{number}" for number in range(size)):
+        deployment.watch(name)
+        deployment.scan(name)
+        finding = deployment.drift(name, "ops", VisibilityTimeout=60)
+        plan_ids.append(request_revert(deployment, findings=[finding])["planId"][:12])
+    meter.run("`revert reject`", 4, "Rejected", "revert", "reject", plan_ids[0], "--reason", "a fix")
+    meter.run("`revert cancel`", 4, "Cancelled", "revert", "cancel", plan_ids[1], "--reason", "a fix")
+    plan_ids[:2] = (
+        request_revert(deployment, stack=name, source="cloudformation")["planId"][:12]
+        for name in ("App0", "App1")
+    )
+    meter.run("`revert approve` for all", 6, f"approved {size} of {size}", "revert", "approve", *plan_ids)
+
+
 SCENARIOS = {
     "other stacks": (100, revert_policy),
     "edited queues": (30, revert_queues),
     "queues": (10, revert_directly),
     "nested stacks": (3, check_nested_stacks),
     "requests": (4, review_requests),
+    "plans": (4, approve_together),
+    "queues in a plan": (5, send_notices),
 }
 
 

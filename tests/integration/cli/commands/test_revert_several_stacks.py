@@ -37,7 +37,8 @@ def request_plans(*ids: str) -> list[str]:
 
 
 def list_decisions(deployment: MemoryDeployment) -> list[tuple[str, int]]:
-    return [(item["planId"], item["number"]) for item in deployment.list_inputs() if "decision" in item]
+    """Sorted, because the approvals of different stacks are sent concurrently."""
+    return sorted((item["planId"], item["number"]) for item in deployment.list_inputs() if "decision" in item)
 
 
 def test_command_of_an_alert_restores_every_stack(empty: MemoryDeployment, ids: list[str]) -> None:
@@ -114,4 +115,4 @@ def test_plan_that_reopens_access_gets_its_own_question(
     )
     result = invoke_on_terminal(["revert", "approve", *plans, *REASON], answers)
     assert f"REOPENS ACCESS: approve plan {plans[0][:12]} (Shop)?" in result.out
-    assert (result.status, list_decisions(empty)) == (1, [(plans[index], 1) for index in approved])
+    assert (result.status, list_decisions(empty)) == (1, sorted((plans[index], 1) for index in approved))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import threading
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, Final
@@ -132,15 +133,23 @@ def _approve_several(gate: _GateSession, options: ApprovalOptions, plans: dict[s
             gate.out.print_line(line)
     confirmed = {key for question, ids in _list_questions(plans) if gate.confirm(question) for key in ids}
 
-    responses = []
+    results = {plan_id: {"error": _DECLINED} for plan_id in plans}
     for plan_id, plan_status in plans.items():
-        subject = f"Plan {_name_plan(plan_status)}"
-        if plan_id in confirmed:
-            response = gate.try_send(subject, partial(_send_approval, gate, options, plan_status))
-        else:
-            gate.out.print_line(f"{subject}: {_DECLINED}")
-            response = {"error": _DECLINED}
-        responses.append({"planId": plan_id} | response)
+        if plan_id not in confirmed:
+            gate.out.print_line(f"Plan {_name_plan(plan_status)}: {_DECLINED}")
+
+    def approve_in_turn(statuses: list[PlanStatus]) -> None:
+        for status in statuses:
+            # Printed at once, so that an interrupt hides no approval that was sent.
+            send = partial(_send_approval, gate, options, status)
+            results[status.plan.plan_id] = gate.try_send(f"Plan {_name_plan(status)}", send)
+
+    # The reverts of one stack start in the order of the arguments.
+    approved = (plan_status for plan_id, plan_status in plans.items() if plan_id in confirmed)
+    by_stack = group_by(approved, lambda plan_status: plan_status.plan.plan.stack_id)
+    map_concurrently(approve_in_turn, by_stack.values(), _CONCURRENT_PLANS)
+
+    responses = [{"planId": plan_id} | result for plan_id, result in results.items()]
     count = sum("error" not in response for response in responses)
     return gate.print_results(responses, [f"You approved {count} of {format_count(len(plans), 'plan')}."])
 
@@ -204,6 +213,7 @@ class _GateSession:
         self.out = get_invocation().create_output(json=options.as_json)
         self.client = ApprovalClient.from_deployment(clients, options.deployment, self.out.print_note)
         self.caller_region = clients.region
+        self._error_lock = threading.Lock()
 
     def confirm(self, question: str) -> bool:
         """Ask in a terminal, and otherwise return True. Raises UsageError at the end of the input."""
@@ -229,7 +239,8 @@ class _GateSession:
         try:
             return send()
         except DriftwardenError as error:
-            self.out.print_error(f"{subject}:", *error.lines)
+            with self._error_lock:  # The lines of concurrent errors must not mix.
+                self.out.print_error(f"{subject}:", *error.lines)
             return {"error": str(error)}
 
     def print_results(self, responses: list[dict[str, Any]], lines: Iterable[str]) -> int:
