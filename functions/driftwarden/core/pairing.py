@@ -247,7 +247,8 @@ class _Matching:
         self.missing, self._extra = list_unpaired(first, second, self.pairs)
         self._first = first
         self._matches = matches
-        self._index = ListIndex((second[index] for index in self._extra), keys.swap() if keys else None)
+        swapped = keys.swap() if keys else None
+        self._index = ListIndex((second[index] for index in self._extra), swapped)
         # These refer to the second list by positions in `_extra`.
         self._owners: dict[int, int] = {}
         self._positions: dict[int, int] = {}

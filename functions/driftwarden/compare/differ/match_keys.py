@@ -126,7 +126,9 @@ def _get_scalar_keys(prop: PropertyContext, value: Any) -> Keys:
     if _AMBIGUOUS_TEXT.search(text) or (kind is ComparisonKind.RESOURCE and _AMBIGUOUS_RESOURCE.search(text)):
         return {}
     if not NUMERIC_TYPES.isdisjoint(prop.shape.json_types):
-        return {"number": int(text)} if _INTEGER.fullmatch(text) else {}
-    # An ARN can match a name, so their keys are kept apart.
-    is_arn = kind is ComparisonKind.RESOURCE and str(value).startswith("arn:")
-    return {"arn" if is_arn else "text": _NORMALIZERS[kind](text)}
+        if _INTEGER.fullmatch(text):
+            return {"number": int(text)}
+        return {}
+    if kind is ComparisonKind.RESOURCE and str(value).startswith("arn:"):
+        return {"arn": text}  # An ARN can match a name, so their keys are kept apart.
+    return {"text": _NORMALIZERS[kind](text)}

@@ -141,7 +141,9 @@ def _hash_grant(key: tuple[str, str]) -> str:
 
 def _list_public_fields(shown: Finding) -> Collection[ChangedField] | None:
     """Return the fields as a viewer sees them, or None if nothing of the finding is hidden."""
-    return list_changed_fields(shown) if shown.is_hidden else None
+    if shown.is_hidden:
+        return list_changed_fields(shown)
+    return None
 
 
 def _hash_fields(
