@@ -5,8 +5,11 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from tests.support.cloudformation.account import TRUST
 from tests.support.gate.cloud import Cloud
+from tests.support.memory.memory_aws import build_client_error
 from tests.support.tables import table
 
 SECRET = "planted-secret-7f3a"
@@ -19,6 +22,11 @@ def allow(bucket: str) -> dict[str, Any]:
 
 def declare(bucket: str, kind: str = "Policy", **properties: Any) -> Any:
     return f"AWS::IAM::{kind}", bucket, {"PolicyName": "Grant", "PolicyDocument": allow(bucket), **properties}
+
+
+def declare_role(name: str, bucket: str, **properties: Any) -> Any:
+    policies = [declare(bucket, **properties)[2]]
+    return "AWS::IAM::Role", name, {"AssumeRolePolicyDocument": TRUST, "Policies": policies}
 
 
 def overwrite(cloud: Cloud, own: Any, other: Any) -> list[str]:
@@ -38,7 +46,7 @@ def overwrite(cloud: Cloud, own: Any, other: Any) -> list[str]:
 
 OWN = declare("orders", Roles=["worker"])
 SHARED = declare("orders", Roles=["worker", "jobs"])
-ROLE = ("AWS::IAM::Role", "worker", {"AssumeRolePolicyDocument": TRUST, "Policies": [declare("orders")[2]]})
+ROLE = declare_role("worker", "orders")
 OTHER = declare("invoices", Roles=["worker"])
 
 
@@ -49,6 +57,8 @@ OTHER = declare("invoices", Roles=["worker"])
         "one of two roles": (SHARED, OTHER),
         "other type": (OWN, declare("invoices", "RolePolicy", RoleName="worker")),
         "declared in the role": (ROLE, OTHER),
+        "declared in the other stack's role": (OWN, declare_role("worker", "invoices")),
+        "one of two roles declares it": (SHARED, declare_role("worker", "invoices")),
         "edit of only the other stack's policy": (
             ("AWS::IAM::Role", "worker", {"AssumeRolePolicyDocument": TRUST}),
             declare(SECRET, Roles=["worker"]),
@@ -68,8 +78,23 @@ def test_alert_names_the_other_stack_instead_of_offering_a_revert(cloud: Cloud, 
     {
         "other role": (SHARED, declare("invoices", Roles=["jobs"])),
         "other name": (OWN, declare("invoices", Roles=["worker"], PolicyName="Billing")),
+        "another role declares it": (SHARED, declare_role("jobs", "invoices")),
+        "the role declares another name": (OWN, declare_role("worker", "invoices", PolicyName="Billing")),
         "document of neither stack": (OWN, declare("reports", Roles=["worker"])),
     },
 )
 def test_revert_is_offered_if_no_other_stack_wrote_the_policy(cloud: Cloud, own: Any, other: Any) -> None:
     assert overwrite(cloud, own, other) == cloud.get_offered_ids()
+
+
+def test_plan_warns_if_the_roles_stack_cannot_be_read(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    respond = cloud.cfn._respond
+
+    def deny_billing(operation: str, params: Any, stacks: Any) -> Any:
+        if operation == "GetTemplate" and "Billing" in params["StackName"]:
+            raise build_client_error("AccessDenied", operation)
+        return respond(operation, params, stacks)
+
+    monkeypatch.setattr(cloud.cfn, "_respond", deny_billing)
+    cloud.revert(findings=overwrite(cloud, OWN, declare_role("worker", "invoices")))
+    assert "Stack Billing (us-east-1) could not be read" in cloud.text
