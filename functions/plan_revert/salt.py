@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from driftwarden.core.value_key import ValueKey
 from driftwarden.remediation.model.plan import PlanContent
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.by_form.text_positions import has_free_text
 
@@ -18,7 +18,7 @@ def add_salt(plan: PlanContent, scan: StackScanDetails, key: ValueKey) -> PlanCo
     return plan.model_copy(update={"salt": key.sign(plan.id)})
 
 
-def _has_free_text(result: ResourceScanResult) -> bool:
+def _has_free_text(result: EvaluatedResource) -> bool:
     """A plan has a hash of all live properties, even of those that it does not revert."""
-    is_live = any(has_free_text(result.record.resource_type, name) for name in result.live or ())
+    is_live = any(has_free_text(result.record.resource_type, name) for name in result.compared.live or ())
     return is_live or any(finding.value_key for finding in result.findings)

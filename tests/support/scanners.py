@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import DriftPolicy, StackReport, UndeclaredMode
@@ -17,7 +17,12 @@ from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.read.access import ReadAccess
 from driftwarden.read.quotas import RateLimiter
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import (
+    ComparedResource,
+    EvaluatedDifference,
+    EvaluatedResource,
+    ResourceMemory,
+)
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
@@ -116,7 +121,7 @@ def scan_offline(
 
 def rescan_offline(
     scanner: ResourceScanner, record: ResourceState, live: Properties, settings: ScanSettings
-) -> ResourceScanResult:
+) -> EvaluatedResource:
     """Return the evaluated result for one resource, without listing children.
 
     A dry run of its writers gets `live` from Cloud Control, and empty responses from other APIs.
@@ -126,10 +131,20 @@ def rescan_offline(
         patch("driftwarden.scan.resource.scanner.find_parent_type", return_value=None),
     ):
         result = rescan_resource(scanner, record, settings)
-    if read := result.read_context:
+    if read := result.compared.read_context:
         read.access = _OfflineAccess(
             region=REF.region, clients=_CLIENTS, rate_limiter=RateLimiter(), live=live
         )
         names = re.findall(r"\{main\.(\w+)\}", repr(read.spec.writes))
         read.responses["main"] = dict.fromkeys(names, f"arn:aws:service:{REF.region}:111122223333:it")
     return result
+
+
+def wrap_evaluated(compared: ComparedResource, **memory: Any) -> EvaluatedResource:
+    """Return a handmade comparison as the planner receives it. Its findings are mocks."""
+    return EvaluatedResource(
+        compared=compared,
+        memory=ResourceMemory(**memory),
+        resource=compared.resource,
+        pairs=tuple(EvaluatedDifference(item, Mock()) for item in compared.differences),
+    )

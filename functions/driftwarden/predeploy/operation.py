@@ -20,7 +20,7 @@ from driftwarden.properties.rules.elements import get_element
 from driftwarden.properties.rules.properties import get_record_context
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, EvaluatedDifference, EvaluatedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.by_path.mask import merge_masks
@@ -33,27 +33,27 @@ def report_operation(scanner: ResourceScanner) -> ResourceScanner:
     return replace(scanner, context=replace(scanner.context, reports_operation=True))
 
 
-def iter_operation_results(scan: StackScanDetails) -> Iterator[ResourceScanResult]:
+def iter_operation_results(scan: StackScanDetails) -> Iterator[EvaluatedResource]:
     """Yield a result for each resource that normal operation has changed, with only those differences."""
     scanner = scan.scanner
     rater = DifferenceRater(scanner)
     has_sdk_calls = any(list_sdk_calls(scanner.context))
     for scanned in scan.results:
         rules = get_record_context(scanned.record).rules
-        if scanned.live is None or not (has_sdk_calls or rules.controlled_by or rules.autoscaled_by):
+        if scanned.compared.live is None or not (has_sdk_calls or rules.controlled_by or rules.autoscaled_by):
             continue
-        result = _compare_with_template(scanner, scanned)
-        rated = tuple(
-            replace(item, severity=rater.rate(result, item), printed_path=result.mask_path(item))
-            for item in result.differences
-        )
-        if rated:
-            yield replace(result, differences=rated)
+        compared = _compare_with_template(scanner, scanned)
+        pairs = []
+        for item in compared.differences:
+            rated = replace(item, severity=rater.rate(compared, item), printed_path=compared.mask_path(item))
+            pairs.append(EvaluatedDifference(rated, compared.redact(rated)))
+        if pairs:
+            yield replace(scanned, compared=compared, pairs=tuple(pairs))
 
 
-def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult) -> ResourceScanResult:
+def _compare_with_template(scanner: ResourceScanner, scanned: EvaluatedResource) -> ComparedResource:
     """Keep the differences that only a controller explains. A deploy sends the template, not a capture."""
-    live = scanned.live or {}
+    live = scanned.compared.live or {}
     record = replace(scanned.record, cdkd_capture=None, template_paths=())
     baseline = resolve_baseline(record, scanner.state, scanner.resolver, live=live)
     edits = (*scanned.differences, *find_differences(record, baseline.values, live, scanner.context))
@@ -66,11 +66,10 @@ def _compare_with_template(scanner: ResourceScanner, scanned: ResourceScanResult
     baseline = mask_moved_secrets(baseline, record.resource_type, live)
     mask = merge_masks(baseline.mask, scanner.collect_secrets(record, baseline, live).version_mask)
     return replace(
-        scanned,
+        scanned.compared,
         record=record,
         resolved_baseline=replace(baseline, mask=mask),
         differences=tuple(differences),
-        findings=(),
         copies={},
     )
 

@@ -23,7 +23,7 @@ from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.registry import needs_import
 from driftwarden.resources.spec.children import Child, ChildCollection
 from driftwarden.resources.spec.sdk_calls import get_lookup_type
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 
 
 class OtherDeclaration(Enum):
@@ -69,24 +69,24 @@ class WrittenResources(OtherStacks):
 
 
 def match_other_declaration(
-    result: ResourceScanResult,
+    compared: ComparedResource,
     difference: Difference,
     written: WrittenResources,
     stack_context: ComparisonContext,
 ) -> OtherDeclaration:
     """Compare an added rule, policy or child with the written resource that declares it."""
-    if result.live is None or result.resolved_baseline is None:
+    if compared.live is None or compared.resolved_baseline is None:
         return OtherDeclaration.NONE
     context = replace(stack_context, other_stacks=written)
 
     addition = None
-    if result.children:
-        addition = result.children.additions.get(difference.path)
+    if compared.children:
+        addition = compared.children.additions.get(difference.path)
     if addition and addition.child:
-        return _match_child(addition.collection, addition.child, result.record, written, context)
+        return _match_child(addition.collection, addition.child, compared.record, written, context)
 
-    values = result.resolved_baseline.values
-    for item in find_differences(result.record, values, result.live, context, include_foreign=True):
+    values = compared.resolved_baseline.values
+    for item in find_differences(compared.record, values, compared.live, context, include_foreign=True):
         if item.path != difference.path:
             continue
         # A matching declaration suppresses the difference. One that differs is only named as its owner.

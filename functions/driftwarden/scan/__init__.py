@@ -10,7 +10,8 @@
 4. `evaluate/` rates the differences, applies rules and acceptances, and redacts them into findings.
 5. The resources that were not read are added. The result is a `StackReport`.
 
-`decisions.py` explains why each value is or is not drift.
+`resource/result.py` has the result of steps 2, 3 and 4 for one resource. `decisions.py` explains why each
+value is or is not drift.
 
 A deploy can turn a live value into a secret. `BatchScan` guards its own reads against one. Code that reads a
 live value elsewhere must either check for a deploy afterwards, or neither show nor store the value.

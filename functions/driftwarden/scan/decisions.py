@@ -11,7 +11,7 @@ A person's acceptance of a finding is only one such reason, and is a `suppressio
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from driftwarden.core.advice import PASSED_OVER
 from driftwarden.core.difference import Difference
@@ -24,7 +24,9 @@ from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 from driftwarden.scan.evaluate.evaluation import describe_ownership
 from driftwarden.scan.explanation import Explanation, build_explanation
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource, ReconciledResource
+
+_Result: TypeAlias = ReconciledResource | EvaluatedResource
 
 ORIGIN_FILE: Final = "scan/snapshots/origin.py"
 """The `Explanation.defined_in` of a decision about whether a deploy set a value."""
@@ -45,7 +47,7 @@ _REASONS_BY_CAUSE: Final = {
 }
 
 
-def explain_result(result: ResourceScanResult) -> list[Explanation]:
+def explain_result(result: _Result) -> list[Explanation]:
     """Return the decision about each value of a resource that was scanned with `records_decisions`."""
     root = get_root_context(result.record.resource_type)
     origins = list(_iter_origins(result))
@@ -57,27 +59,27 @@ def explain_result(result: ResourceScanResult) -> list[Explanation]:
         if not (item.verdict is Verdict.EQUAL and is_within(item.path, adopted_paths))
     ]
 
-    printed = {item.path: item.printed_path or result.mask_path(item) for item in result.differences}
+    printed = {item.path: item.printed_path or result.compared.mask_path(item) for item in result.differences}
     explanations = []
     for decision in decisions:
-        path = printed.get(decision.path) or result.mask_path(Difference(path=decision.path))
+        path = printed.get(decision.path) or result.compared.mask_path(Difference(path=decision.path))
         explanations.append(build_explanation(format_path(path), root, decision))
     for origin in origins:
-        path = printed.get(origin.path) or result.mask_path(Difference(path=origin.path))
+        path = printed.get(origin.path) or result.compared.mask_path(Difference(path=origin.path))
         explanations.append(Explanation(format_path(path), origin.verdict, origin.rule, ORIGIN_FILE))
     return sorted(explanations)
 
 
-def _iter_origins(result: ResourceScanResult) -> Iterator[PathDecision]:
+def _iter_origins(result: _Result) -> Iterator[PathDecision]:
     """Yield why a deploy explains a value, or does not. An adopted value that changed again has no reason."""
     differing = [item.path for item in result.differences]
-    differing += [result.mask_path(item) for item in result.differences]
-    for item in result.origins:
+    differing += [result.compared.mask_path(item) for item in result.differences]
+    for item in result.memory.origins:
         if (item.verdict is Verdict.DIFFERS) == overlaps(item.path, differing):
             yield item
 
 
-def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> list[PathDecision]:
+def _collect_decisions(result: _Result, root: PropertyContext) -> list[PathDecision]:
     """Return the three kinds of decisions, in order of precedence.
 
     1. The scan's result: its differences, and its gaps (the values that it could not compare).
@@ -99,15 +101,15 @@ def _collect_decisions(result: ResourceScanResult, root: PropertyContext) -> lis
     # The other elements of a list that differs have no decisions, but were compared, so we skip the list.
     differing_lists = [item.parent.path for item in result.differences if item.parent]
     live = _use_declared_names(result, root)
-    decided = {*result_paths, *differing_lists, *(item.path for item in result.origins)}
+    decided = {*result_paths, *differing_lists, *(item.path for item in result.memory.origins)}
     unchecked_paths = _iter_unchecked((), live, from_rules, skipped=decided)
     unchecked = [PathDecision(path, Verdict.NOT_CHECKED, _UNCHECKED_RULE) for path in unchecked_paths]
     return [*from_result, *from_rules, *unchecked]
 
 
-def _use_declared_names(result: ResourceScanResult, root: PropertyContext) -> dict[str, Any]:
+def _use_declared_names(result: _Result, root: PropertyContext) -> dict[str, Any]:
     """Return the live properties. One that has two names gets the name that the baseline uses."""
-    live = result.live or {}
+    live = result.compared.live or {}
     other_names = {alternate: name for name, alternate in root.rules.alternate_names.items()}
     missing = result.record.baseline.keys() - live.keys()
     renamed = {}

@@ -11,7 +11,7 @@ from driftwarden.core.model import StackState
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
 from driftwarden.core.selector import ResourceSelector
 from driftwarden.findings.model.author import Author
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 MemoryLoader: TypeAlias = Callable[[ResourceScanner], "LoadedMemory"]
 DifferenceSelector: TypeAlias = Callable[
-    [ResourceScanner, Sequence[ResourceScanResult]], Sequence[ResourceScanResult]
+    [ResourceScanner, Sequence[ComparedResource]], Sequence[ComparedResource]
 ]
 
 

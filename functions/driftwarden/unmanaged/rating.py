@@ -23,7 +23,7 @@ from driftwarden.findings.model.author import CLOUDFORMATION_TOOL, SDK_TOOL
 from driftwarden.findings.model.finding import FindingState, ProvedClosure
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.severity.unmanaged import CREATED, NEW_TRUST, NEW_USER, RETAINED
 from driftwarden.state.acceptances import hash_scope
@@ -66,8 +66,8 @@ def build_state(ref: StackRef, resources: Resources) -> StackState:
 
 
 def select_differences(
-    resources: Resources, scanner: ResourceScanner, results: Sequence[ResourceScanResult]
-) -> list[ResourceScanResult]:
+    resources: Resources, scanner: ResourceScanner, results: Sequence[ComparedResource]
+) -> list[ComparedResource]:
     """Return the results with only the differences that become findings."""
     rater = DifferenceRater(scanner)
     selected = []
@@ -93,7 +93,7 @@ def select_differences(
 
 
 def _list_differences(
-    resource: UnmanagedResource, result: ResourceScanResult, rater: DifferenceRater
+    resource: UnmanagedResource, result: ComparedResource, rater: DifferenceRater
 ) -> list[Difference]:
     if result.resource.outcome is Outcome.DELETED:
         return []

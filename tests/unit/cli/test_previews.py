@@ -14,7 +14,7 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.findings import Gap, StackReport
 from driftwarden.core.model import NotComparedCause, Outcome
 from driftwarden.reports.preview import format_preview
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.cli.stacks import SECRET, CliRunner, build_queue_state, create_queue, put_state
@@ -38,7 +38,7 @@ def delay_late_stack(monkeypatch: pytest.MonkeyPatch, *, interrupt: bool = False
         print_preview(out, report)
         printed.set()
 
-    def wait_and_scan(scanner: ResourceScanner, *arguments: Any) -> ResourceScanResult:
+    def wait_and_scan(scanner: ResourceScanner, *arguments: Any) -> ComparedResource:
         if scanner.state.ref.name == "Late":
             assert printed.wait(120)
             if interrupt:

@@ -22,7 +22,7 @@ from driftwarden.remediation.model.hashes import compute_redacted_hash
 from driftwarden.remediation.model.jobs import build_jobs
 from driftwarden.remediation.model.plan import PlanContent, PlanEntry, PlannedResource, PlanScope
 from driftwarden.remediation.model.status import RevertStatus
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.by_value.redact import Redactor
@@ -71,7 +71,7 @@ class FakeReverter:
             store_result(replace(job.build_result(RevertStatus.REVERTED, "sent"), remaining=self.remaining))
 
 
-def scan_queue(name: str, live: Properties) -> ResourceScanResult:
+def scan_queue(name: str, live: Properties) -> EvaluatedResource:
     record = make_record("SQS::Queue", DECLARED, logical_id=name)
     return rescan_offline(make_scanner(record, (), "drift"), record, live, ScanSettings(strict=False))
 

@@ -150,7 +150,10 @@ def test_scan_is_limited(scope: PlanScope, names: list[str]) -> None:
 
 def test_limited_scan_keeps_the_redacted_suppression_of_a_finding() -> None:
     scan = scan_queues()
-    result = replace(scan.results[0], findings=(replace(scan.results[0].findings[0], suppression=IGNORED),))
+    (pair,) = scan.results[0].pairs
+    result = replace(
+        scan.results[0], pairs=(pair._replace(finding=replace(pair.finding, suppression=IGNORED)),)
+    )
     assert limit_scan(replace(scan, results=(result,)), BY_ID).results[0].findings[0].suppression == IGNORED
 
 

@@ -13,7 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.findings import StackReport
 from driftwarden.core.model import Outcome, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.snapshots.diff import SnapshotDiffer
@@ -151,8 +151,8 @@ def test_malformed_batch_falls_back_to_direct_reads(
 
 def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any) -> None:
     def compare_snapshot(
-        scanner: ResourceScanner, results: Sequence[ResourceScanResult]
-    ) -> list[ResourceScanResult]:
+        scanner: ResourceScanner, results: Sequence[ComparedResource]
+    ) -> list[ComparedResource]:
         findings = OpenFindingChecker(scanner, LiveLookups(scanner), (), lambda _: None, "")
         differ = SnapshotDiffer(
             scope=scanner,
@@ -166,7 +166,7 @@ def test_snapshot_change_is_confirmed_by_direct_read(aws: FakeSsm, run_scan: Any
         assert deployed
         assert deployed.undeclared_values is not None
         deployed.undeclared_values["Description"] = "earlier"
-        compared = [result for result, _ in map(differ.diff, results, snapshots)]
+        compared = [diff.result for diff in map(differ.diff, results, snapshots)]
         assert [result.used_prefetch for result in compared] == [True, False, True]
         return compared
 

@@ -14,7 +14,7 @@ from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.read.access import ReadAccess
 from driftwarden.read.quotas import RateLimiter
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.resolve.fetch import Resolution, ResolvedReference, UnresolvedReference
 from driftwarden.secrets.resolve.required_reads import get_record_tokens
@@ -37,7 +37,7 @@ class ConstantResolver(OfflineResolver):
         return dict.fromkeys(get_record_tokens(record), self._resolution)
 
 
-def scan_route(api: str, resolution: Resolution, **extra: Any) -> ResourceScanResult:
+def scan_route(api: str, resolution: Resolution, **extra: Any) -> ComparedResource:
     record = ResourceState(
         logical_id="Route",
         resource_type="AWS::ApiGatewayV2::Route",

@@ -67,11 +67,8 @@ class Scanner:
 
     def scan(self, declared: Any, observed: Any, live: Any) -> dict[str, Any]:
         record = make_record(self._type_name, declared, observed)
-        found = scan(record, live, strict=True, undeclared="drift", select_differences=self._compare)
+        found = scan(record, live, strict=True, undeclared="drift", load_memory=self._memory.load)
         return {path: finding.live for path, finding in found.items()}
-
-    def _compare(self, scanner: Any, results: Any) -> Any:
-        return [self._memory.compare(scanner, results[0])]
 
 
 @given(st.lists(st.text() | st.text('*."\\[]u0 \n') | st.integers(0, 999), max_size=4).map(tuple))

@@ -49,7 +49,7 @@ class DeclarationChecker:
             if not self.declares(item, patched):
                 raise Refusal(f"A scan would still report {format_path(item.finding.path)} after the patch")
 
-        live = items[0].result.live or {}
+        live = items[0].result.compared.live or {}
         reported_before = self._adoption.list_differences(before, live)
         for path in self._adoption.list_differences(patched, live):
             if not overlaps(path, reported_before):
@@ -59,7 +59,7 @@ class DeclarationChecker:
         """Return whether `record`, a resource as the file declares it, has the finding's live value."""
         if self._adoption.is_declared(item.result, item.difference, record):
             return True
-        return self._adoption.is_omitted(item.result, item.difference, record)
+        return self._adoption.is_omitted(item.result.compared, item.difference, record)
 
 
 def _check_as_planned(record: ResourceState, planned: Properties, items: Sequence[KeepCandidate]) -> None:

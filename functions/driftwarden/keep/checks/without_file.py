@@ -30,7 +30,6 @@ from driftwarden.properties.rules.hazards import find_hazard
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.secrets.output.findings import mask_value
-from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.wording.display import format_location
 
 
@@ -46,7 +45,7 @@ def check_without_file(scope: StackScope, item: KeepCandidate) -> list[str]:
     check_not_released(scope, record, item.difference)
     _check_references(scope.state, record, item.difference)
 
-    planner = ValuePlanner(record, item.result.live or {}, scope.context)
+    planner = ValuePlanner(record, item.result.compared.live or {}, scope.context)
     planned = planner.plan([item.difference])
     notes = check_update(record, planned, source)
     try:
@@ -67,13 +66,13 @@ def check_without_file(scope: StackScope, item: KeepCandidate) -> list[str]:
 
 def _describe_dependents(record: ResourceState, planned: Properties, item: KeepCandidate) -> Iterator[str]:
     """Yield a sentence for each other property that must change together with the edited property."""
-    baseline = item.result.resolved_baseline or ResolvedBaseline(values={})
+    baseline = item.result.compared.masking_baseline
     critical = [edit.path for edit in item.result.findings if edit.severity.level is SeverityLevel.CRITICAL]
     for path in iter_differing_elements(record.resource_type, record.properties, planned):
         if overlaps(path, [item.difference.path]):
             continue
         value = get_element(record.resource_type, planned, path)
-        shown = item.result.mask_path(Difference(path=path))
+        shown = item.result.compared.mask_path(Difference(path=path))
         step = f"remove {format_path(shown)}"
         if overlaps(path, critical):
             step = f"{format_path(shown)} must change, but that edit is critical. First find out who made it"

@@ -17,13 +17,13 @@ from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.read.code import download_package
 from driftwarden.scan.resource.code import CODE_HASH, verify_code
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 
 def has_live_code(
     scanner: ResourceScanner,
-    result: ResourceScanResult,
+    compared: ComparedResource,
     new: ResourceState,
     find_asset: Callable[[str], Path | None],
 ) -> bool:
@@ -31,20 +31,20 @@ def has_live_code(
 
     Args:
         scanner: The stack's scanner.
-        result: The scan of the deployed function.
+        compared: The scan of the deployed function.
         new: The function in the new template.
         find_asset: Returns the local source of an S3 key, or None.
     """
-    if new.properties.get("Code") == result.record.properties.get("Code"):
+    if new.properties.get("Code") == compared.record.properties.get("Code"):
         return False
     try:
         source = find_asset(str(get_value(new.properties, ("Code", "S3Key"))))
         if source and source.is_dir():
-            return _has_same_files(_download_code(scanner, result.record), source)
+            return _has_same_files(_download_code(scanner, compared.record), source)
     except (BadZipFile, BotoCoreError, ClientError, DriftwardenError, HTTPError, LookupError, OSError):
         return False  # The edit is then reported as overwritten, which is the safe verdict.
 
-    (checked,) = verify_code(scanner, [replace(result, record=new, code_check=None)], {})
+    (checked,) = verify_code(scanner, [replace(compared, record=new)], {})
     check = checked.code_check
     return bool(check and check.live_hash and check.live_hash == check.expected_hash)
 

@@ -18,12 +18,12 @@ from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.properties.rules.elements import get_element, replace_element
 from driftwarden.remediation.model.items import PlanItem
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.wording.description import describe_suppression
 
 
-def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None) -> Answer:
+def check_reverted(items: Iterable[PlanItem], result: EvaluatedResource | None) -> Answer:
     """Return whether all the items have their planned values in AWS.
 
     Args:
@@ -42,7 +42,7 @@ def check_reverted(items: Iterable[PlanItem], result: ResourceScanResult | None)
     return YES
 
 
-def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | None) -> str:
+def explain_replanning(items: Iterable[PlanItem], result: EvaluatedResource | None) -> str:
     """Explain why approved items no longer match a new plan, although their live values may be the same.
 
     There are two such causes: the finding is now suppressed, or the check for other stacks that declare the
@@ -55,7 +55,7 @@ def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | N
         return ""
     planned = {item.path_segments: item for item in items}
     causes = []
-    for difference, finding in zip(result.differences, result.findings, strict=True):
+    for difference, finding in result.pairs:
         item = planned.get(finding.path)
         if item and finding.suppression:
             causes.append(f"{item.path or 'the deletion'} is now {describe_suppression(finding.suppression)}")
@@ -64,7 +64,7 @@ def explain_replanning(items: Iterable[PlanItem], result: ResourceScanResult | N
     return " and ".join(causes)
 
 
-def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | None) -> list[PlanItem]:
+def list_stale_items(items: Iterable[PlanItem], result: EvaluatedResource | None) -> list[PlanItem]:
     """Return the items that only look unreverted because the scan may have read stale data.
 
     An eventually consistent API can still return the value from before the revert. So the unconfirmed items
@@ -84,14 +84,14 @@ def list_stale_items(items: Iterable[PlanItem], result: ResourceScanResult | Non
     return pending
 
 
-def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
+def _check_item(item: PlanItem, result: EvaluatedResource | None) -> Answer:
     """Return whether a new scan (`result`) confirms that one plan item was reverted.
 
     No, if a finding shows that the planned value is not in place, or if AWS still has the drifted value.
     Unknown, if the value could not be read or compared. Otherwise yes.
     """
     path: PropertyPath = item.path_segments
-    if result is None or result.live is None or result.resolved_baseline is None:
+    if result is None or result.compared.live is None or result.compared.resolved_baseline is None:
         return Answer.unknown(f"{item.path} could not be read")
     before = strip_fingerprints(item.live)
     after = strip_fingerprints(item.target)
@@ -103,17 +103,17 @@ def _check_item(item: PlanItem, result: ResourceScanResult | None) -> Answer:
             return Answer.no(f"{item.path} was not reverted: its live value {cause}")
     resource_type = result.record.resource_type
     # For a policy with several roles, the path also names the role whose copy must be checked.
-    live = result.select_copy(get_target(path)).live
+    live = result.compared.select_copy(get_target(path)).live
     path = remove_target(path)
     if before is not ABSENT and before == get_element(resource_type, live, path):
         return Answer.no(
             f"{item.path} was not reverted: it still has the drifted value, although it is no longer a "
             "finding"
         )
-    is_unknown = get_element(resource_type, result.resolved_baseline.values, path) is UNKNOWN
+    is_unknown = get_element(resource_type, result.compared.resolved_baseline.values, path) is UNKNOWN
     if is_unknown or is_within(path, (gap.path for gap in result.resource.gaps)):
         return Answer.unknown(f"{item.path} could not be compared. {result.resource.reason}".strip())
-    if result.resolved_baseline.public_texts is not None and any(
+    if result.compared.resolved_baseline.public_texts is not None and any(
         finding.masked_id and finding.path[0] == path[0] for finding in result.findings
     ):
         return Answer.unknown(

@@ -24,10 +24,10 @@ from driftwarden.core.model import Outcome, PropertyPath
 from driftwarden.remediation.model.jobs import RevertJob, RevertResult
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.resources.registry import get_new_id_warning
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 
 
-def find_withheld(job: RevertJob, scanned: ResourceScanResult) -> dict[PropertyPath, str]:
+def find_withheld(job: RevertJob, scanned: EvaluatedResource) -> dict[PropertyPath, str]:
     """Return the selected items to skip because a stack update in progress may be about to declare them.
 
     Returns:
@@ -55,7 +55,7 @@ def add_withheld(result: RevertResult, withheld: Mapping[str, str]) -> RevertRes
 
 def add_blocked(
     result: RevertResult,
-    scanned: ResourceScanResult,
+    scanned: EvaluatedResource,
     reasons: Mapping[PropertyPath, str],
     skipped: frozenset[PropertyPath],
 ) -> RevertResult:
@@ -91,7 +91,7 @@ def add_follow_ups(result: RevertResult, job: RevertJob) -> RevertResult:
     return replace(result, follow_ups=tuple(sorted(steps)))
 
 
-def add_new_id_warning(result: RevertResult, scanned: ResourceScanResult) -> RevertResult:
+def add_new_id_warning(result: RevertResult, scanned: EvaluatedResource) -> RevertResult:
     """Return the result with a warning if the revert recreated a deleted resource under a new physical id.
 
     For example, a restored security group rule gets a new id, while the stack still records the old id.

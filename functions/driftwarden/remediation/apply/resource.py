@@ -34,7 +34,7 @@ from driftwarden.remediation.plan.recreation import prepare_recreation
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.scan.resource.additions import Addition
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, EvaluatedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
@@ -63,7 +63,7 @@ class ResourceReverter:
         if record is None:
             return job.build_result(RevertStatus.CHANGED, "the resource is no longer in the stack")
         scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
-        if scanned.read_context is None or scanned.live is None or scanned.resolved_baseline is None:
+        if scanned.compared.live is None:
             return _build_unread_result(job, scanned)
 
         # A finding also disappears when it is suppressed, so check that these items have the planned values.
@@ -80,7 +80,7 @@ class ResourceReverter:
             job = job.drop_items({item.path_segments for item in unreported})
         return self._revert_sendable_items(job, scanned)
 
-    def _revert_sendable_items(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+    def _revert_sendable_items(self, job: RevertJob, scanned: EvaluatedResource) -> RevertResult:
         """Revert the items that are safe to send, and explain the skipped items in the result."""
         withheld = find_withheld(job, scanned)
         blocked_before = self.put_backs.find_blocked(job.logical_id)
@@ -99,7 +99,7 @@ class ResourceReverter:
         result = add_blocked(result, scanned, blocked_after, skipped=job.paths - sendable.paths)
         return add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
 
-    def _apply(self, job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+    def _apply(self, job: RevertJob, scanned: EvaluatedResource) -> RevertResult:
         """Send one update with the changes and the removed values, and then delete the added children."""
         try:
             work = Replanner(job, scanned, self.scanner, self.settings, self.check_access).plan()
@@ -118,15 +118,15 @@ class ResourceReverter:
         removable = [child for child in work.children if child.difference.printed_path not in blocked]
         if removable:
             written = replace(written, was_refused=False)
-        return self._remove_children(scanned, removable, written)
+        return self._remove_children(scanned.compared, removable, written)
 
     def _finish_without_update(
-        self, job: RevertJob, scanned: ResourceScanResult, children: list[Addition]
+        self, job: RevertJob, scanned: EvaluatedResource, children: list[Addition]
     ) -> RevertResult:
         """Finish a job that updates no property: delete its added children, or say why nothing is sent."""
         if children:
             self.writer.before_write(job.logical_id)
-            return self._remove_children(scanned, children, job.build_result(RevertStatus.REVERTED))
+            return self._remove_children(scanned.compared, children, job.build_result(RevertStatus.REVERTED))
         if self.state_changed:
             return job.build_result(RevertStatus.CHANGED, STATE_CHANGED_REASON)
         answer = check_reverted(job.items, scanned)
@@ -137,13 +137,13 @@ class ResourceReverter:
         )
 
     def _remove_children(
-        self, scanned: ResourceScanResult, children: list[Addition], result: RevertResult
+        self, compared: ComparedResource, children: list[Addition], result: RevertResult
     ) -> RevertResult:
-        if scanned.children is None:
+        if compared.children is None:
             return result
         remover = ChildRemover(
-            read=scanned.children.read,
-            redact=scanned.redact,
+            read=compared.children.read,
+            redact=compared.redact,
             get_clients=self.get_removal_clients,
             timeouts=self.writer.timeouts,
             pause=self.writer.pause,
@@ -153,13 +153,13 @@ class ResourceReverter:
         return remover.remove_all(children, result)
 
 
-def _build_unread_result(job: RevertJob, scanned: ResourceScanResult) -> RevertResult:
+def _build_unread_result(job: RevertJob, scanned: EvaluatedResource) -> RevertResult:
     if scanned.resource.outcome is Outcome.DELETED:
         reason = "the resource was deleted. Create a new plan, which shows how to recreate it"
         return job.build_result(RevertStatus.CHANGED, reason)
     return job.build_result(RevertStatus.FAILED, scanned.resource.reason or "the resource could not be read")
 
 
-def _list_items_without_finding(job: RevertJob, scanned: ResourceScanResult) -> list[PlanItem]:
+def _list_items_without_finding(job: RevertJob, scanned: EvaluatedResource) -> list[PlanItem]:
     reported = {finding.path for finding in scanned.findings if not finding.suppression}
     return [item for item in job.items if item.path_segments not in reported]

@@ -27,8 +27,8 @@ def guard_containment(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
     credentials = {
         ItemKey(result.record.logical_id, finding.path)
         for result in scan.results
-        for difference, finding in zip(result.differences, result.findings, strict=True)
-        if may_restore_credential(result, difference)
+        for difference, finding in result.pairs
+        if may_restore_credential(result.compared, difference)
     }
 
     unnamed = {

@@ -18,6 +18,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.remediation.model.items import DependentChange, ItemKey, PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.scan.evaluate.evaluation import apply_selection
+from driftwarden.scan.resource.result import EvaluatedDifference
 from driftwarden.scan.stack import StackScanDetails
 
 
@@ -28,10 +29,12 @@ def select_paths(scan: StackScanDetails, only: ResourceSelector) -> StackScanDet
     """
     results = []
     for result in scan.results:
-        differences = tuple(apply_selection(only, result.record.logical_id, d) for d in result.differences)
-        pairs = zip(result.findings, differences, strict=True)
-        findings = tuple(replace(f, suppression=f.suppression or d.suppression) for f, d in pairs)
-        results.append(replace(result, differences=differences, findings=findings))
+        pairs = []
+        for difference, finding in result.pairs:
+            selected = apply_selection(only, result.record.logical_id, difference)
+            suppression = finding.suppression or selected.suppression
+            pairs.append(EvaluatedDifference(selected, replace(finding, suppression=suppression)))
+        results.append(replace(result, pairs=tuple(pairs)))
     return replace(scan, settings=replace(scan.settings, only=only), results=tuple(results))
 
 

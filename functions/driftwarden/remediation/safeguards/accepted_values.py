@@ -22,20 +22,20 @@ from driftwarden.properties.canonical.policy import has_statements, is_statement
 from driftwarden.remediation.write.accepted_settings import advise_withdrawal
 from driftwarden.resources.spec.children import Removal
 from driftwarden.scan.evaluate.accepted_statements import expect_accepted_statements
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, EvaluatedResource
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.severity.policies.elements import Statement, extract_statements, is_allow
 
 
-def list_accepted_values(result: ResourceScanResult, state: StackState) -> list[Acceptance]:
+def list_accepted_values(result: EvaluatedResource, state: StackState) -> list[Acceptance]:
     """Return a resource's stored acceptances, and the policies that rules pin at its other paths."""
-    stored = list_acceptances(state, result)
+    stored = list_acceptances(state, result.record, result.memory.ended_acceptances)
     paths = {item.path for item in stored}
     return [*stored, *(item for item in result.pinned_policies if item.path not in paths)]
 
 
 def keep_accepted_statements(
-    result: ResourceScanResult, state: StackState, difference: Difference
+    result: EvaluatedResource, state: StackState, difference: Difference
 ) -> Difference | None:
     """Return a difference whose revert leaves only the accepted statements, if its own would remove one."""
     if _find_pinned(result, state, difference) and difference.revertible:
@@ -44,7 +44,7 @@ def keep_accepted_statements(
         if narrowed.accepted:
             return narrowed
     accepted = _list_intact(result, state, difference)
-    if not accepted or _has_all(difference.expected, accepted) or not _can_write(result, difference):
+    if not accepted or _has_all(difference.expected, accepted) or not _can_write(result.compared, difference):
         return None
     kept = _drop_others(difference.live, accepted)
     if len(extract_statements(kept)) == len(extract_statements(difference.live)):
@@ -53,7 +53,7 @@ def keep_accepted_statements(
     return target.with_fields(find_unequal_fields(kept, difference.live))
 
 
-def find_denial_refusal(result: ResourceScanResult, state: StackState, target: Difference) -> str:
+def find_denial_refusal(result: EvaluatedResource, state: StackState, target: Difference) -> str:
     """Return a refusal if writing `target.expected` would remove an accepted `Deny` statement, or else ""."""
     denials = [item for item in _list_intact(result, state, target) if not is_allow(item)]
     if _has_all(target.expected, denials):
@@ -65,13 +65,13 @@ def find_denial_refusal(result: ResourceScanResult, state: StackState, target: D
     return f"{refusal}. {advise_withdrawal(finding.id)}"
 
 
-def _find_pinned(result: ResourceScanResult, state: StackState, difference: Difference) -> Acceptance | None:
+def _find_pinned(result: EvaluatedResource, state: StackState, difference: Difference) -> Acceptance | None:
     """Return the acceptance at a difference's path, if it comes from an ignore rule."""
     pinned = (item for item in list_accepted_values(result, state) if item in result.pinned_policies)
     return next((item for item in pinned if item.path == difference.printed_path), None)
 
 
-def _list_intact(result: ResourceScanResult, state: StackState, difference: Difference) -> list[Statement]:
+def _list_intact(result: EvaluatedResource, state: StackState, difference: Difference) -> list[Statement]:
     """Return a policy's accepted statements, or none unless all of them are live.
 
     An accepted `Allow` may be safe only beside a `Deny` that has since changed. And an intruder must not be
@@ -99,10 +99,10 @@ def _has_all(policy: Any, statements: Sequence[Statement]) -> bool:
     return all(statement in present for statement in statements)
 
 
-def _can_write(result: ResourceScanResult, difference: Difference) -> bool:
+def _can_write(compared: ComparedResource, difference: Difference) -> bool:
     if difference.kind is not Kind.ADDITION:
         return difference.revertible
-    addition = result.get_addition(difference.path)
+    addition = compared.get_addition(difference.path)
     removal = addition and addition.collection.removal
     return isinstance(removal, Removal) and removal.rewrite is not None
 

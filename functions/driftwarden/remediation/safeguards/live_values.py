@@ -38,7 +38,7 @@ from driftwarden.resources.registry import can_recreate, get_declared_properties
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
 from driftwarden.resources.spec.warnings import list_cases, select_case
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 _DENIES: Final = Safeguard(
@@ -80,7 +80,7 @@ class LiveValueChecker:
 
     def __init__(
         self,
-        result: ResourceScanResult,
+        result: EvaluatedResource,
         scanner: ResourceScanner,
         deletions: DeletionChecker,
         only: ResourceSelector,
@@ -122,7 +122,7 @@ class LiveValueChecker:
         The change is then reverted only if the user selects it by its own path.
         """
         resource_type = self._result.record.resource_type
-        live = self._result.live or {}
+        live = self._result.compared.live or {}
         name = str(difference.path[0])
         prop = get_declared_properties(resource_type).get(name)
         if prop is None or not any(item.safeguard for item in list_cases(prop.warn)):
@@ -136,10 +136,10 @@ class LiveValueChecker:
 
     def _check_added_child(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against deleting an added child, such as a subscription."""
-        if (children := self._result.children) is None:
+        if (children := self._result.compared.children) is None:
             return
         collection = children.additions[difference.path].collection
-        if list_denials((self._result.live or {}).get("Policies")) and collection.name == "Members":
+        if list_denials((self._result.compared.live or {}).get("Policies")) and collection.name == "Members":
             yield _DENIES  # A group's denials apply to its members.
         if self._has_missing_child(children.read, collection):
             yield _REPLACES
@@ -166,7 +166,7 @@ class LiveValueChecker:
     def _check_extra_value(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield the safeguards against removing an extra value, such as a policy attached to a role."""
         record = self._result.record
-        live = self._result.live or {}
+        live = self._result.compared.live or {}
         prop = get_property(record.resource_type, (difference.parent or difference).path)
         is_detachment = prop.schema_path in prop.rules.detachable
         if is_detachment and list_denials(live.get("PolicyDocument")):
@@ -193,7 +193,7 @@ class LiveValueChecker:
             element = locate_in_parent(other.resource_type, other.properties)
             if element is None or element.physical_id != record.physical_id:
                 continue
-            if get_element(record.resource_type, self._result.live, element.path) is not ABSENT:
+            if get_element(record.resource_type, self._result.compared.live, element.path) is not ABSENT:
                 continue
             name = other.logical_id
             if isinstance(other, ForeignResource):

@@ -10,14 +10,14 @@ from collections.abc import Iterable
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.property_paths import overlaps
 from driftwarden.remediation.write.dependents import Dependent
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.wording.display import format_location
 
 
-def find_setting_refusal(result: ResourceScanResult, dependents: Iterable[Dependent]) -> str:
+def find_setting_refusal(result: EvaluatedResource, dependents: Iterable[Dependent]) -> str:
     """Return a refusal if AWS requires an update to change another setting that was accepted, or else ""."""
     paths = [dependent.path for dependent in dependents]
-    for difference, finding in zip(result.differences, result.findings, strict=True):
+    for difference, finding in result.pairs:
         suppression = difference.suppression
         if not (suppression and overlaps(difference.path, paths)):
             continue

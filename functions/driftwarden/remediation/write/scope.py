@@ -31,7 +31,7 @@ from driftwarden.properties.rules.elements import (
     replace_element,
 )
 from driftwarden.properties.rules.type_rules import get_type_rules
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.secrets.resolve.baseline import unwrap_secrets
 
@@ -119,20 +119,20 @@ def is_written(difference: Difference, written: Collection[PropertyPath]) -> boo
 
 
 def find_plan_mismatch(
-    scanned: ResourceScanResult, desired: Properties, approved: Collection[PropertyPath]
+    scanned: EvaluatedResource, desired: Properties, approved: Collection[PropertyPath]
 ) -> str:
     """Return "" if writing `desired` would change exactly the `approved` paths, or else a refusal.
 
     The update must neither change another path nor miss an approved one. `approved` has redacted paths.
     """
     record = scanned.record
-    live = scanned.live or {}
+    live = scanned.compared.live or {}
 
     def describe(path: PropertyPath) -> str:
         value = get_element(record.resource_type, live, path)
         if value is ABSENT:
             value = get_element(record.resource_type, desired, path)
-        return format_path(scanned.mask_path(Difference(path=path, live=value)))
+        return format_path(scanned.compared.mask_path(Difference(path=path, live=value)))
 
     selected = [item for item in scanned.differences if item.printed_path in approved]
     paths = [path for item in selected for path in item.property_paths]

@@ -11,7 +11,7 @@ from driftwarden.core.rules.ignore_rules import FileRule, SeverityRule
 from driftwarden.core.severity import Severity, SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import OverrideCheck
 
 
@@ -29,7 +29,7 @@ def create_override_check(rules: Sequence[FileRule], stack: StackId) -> Override
         return None
 
     def matches_any(
-        result: ResourceScanResult, difference: Difference, built_in: Severity, *, must_name_value: bool
+        result: ComparedResource, difference: Difference, built_in: Severity, *, must_name_value: bool
     ) -> bool:
         # As in a finding from the snapshot, a stored hash is shown as a mask.
         printed = replace(difference, printed_path=result.mask_path(difference), revertible=False)

@@ -23,7 +23,7 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.writes import TagWrite, Write
 from driftwarden.resources.writability import find_missing_removal, find_missing_write
 from driftwarden.scan.resource.inherited_tags import find_inherited_tag_refusal
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.resource.undeclared_targets import (
     choose_undeclared_target,
@@ -51,15 +51,16 @@ class _OfflineUpdate(UpdateValues):
 
 
 @fall_back_to(lambda *_: True)
-def has_write(result: ResourceScanResult, difference: Difference, scope: StackScope) -> bool:
+def has_write(result: ReconciledResource, difference: Difference, scope: StackScope) -> bool:
     """Return False only if the planner is certain to refuse a difference, whatever its permissions."""
     if not difference.path:
         return True  # `may_restore` decides about a deleted resource.
     if difference.kind is Kind.ADDITION:
-        return _has_child_removal(result, difference)
-    if result.resolved_baseline and difference.path[0] in result.resolved_baseline.unwritable:
+        return _has_child_removal(result.compared, difference)
+    baseline = result.compared.resolved_baseline
+    if baseline and difference.path[0] in baseline.unwritable:
         return False
-    if find_inherited_tag_refusal(result, difference):
+    if find_inherited_tag_refusal(result.compared, difference):
         return False
     if scope.unique_values.find_holder(result.record, difference, scope.state.records.values()):
         return False
@@ -70,20 +71,19 @@ def has_write(result: ResourceScanResult, difference: Difference, scope: StackSc
     return all(_has_change(result, part) for part in difference.parts or [difference])
 
 
-def _is_dependent(result: ResourceScanResult, difference: Difference) -> bool:
+def _is_dependent(result: ReconciledResource, difference: Difference) -> bool:
     """Return whether the revert of another difference changes this value too. The planner adds that one."""
     declaration = get_declaration(result.record.resource_type)
     if declaration is None:
         return False
-    live = result.live or {}
+    live = result.compared.live or {}
     for dependency in declaration.dependencies:
         if dependency.value is UNKNOWN or not _overlaps_dotted(difference, dependency.paths):
             continue
         for cause in (item for item in result.differences if _overlaps_dotted(item, dependency.on)):
-            desired = _set_value(result, live, cause, cause.expected)
-            if dependency.is_triggered_by(desired, live) and _is_writable(
-                result, str(cause.path[0]), desired
-            ):
+            desired = _set_value(result.compared, live, cause, cause.expected)
+            name = str(cause.path[0])
+            if dependency.is_triggered_by(desired, live) and _is_writable(result.compared, name, desired):
                 return True
     return False
 
@@ -96,52 +96,53 @@ def _is_undeclared_value(difference: Difference) -> bool:
     return difference.kind is Kind.UNDECLARED and difference.live is not ABSENT and not difference.parts
 
 
-def _has_child_removal(result: ResourceScanResult, difference: Difference) -> bool:
-    if addition := result.get_addition(difference.path):
+def _has_child_removal(compared: ComparedResource, difference: Difference) -> bool:
+    if addition := compared.get_addition(difference.path):
         return not find_missing_removal(addition.collection, addition.child)
-    parent = find_parent_type(result.record.resource_type)
+    parent = find_parent_type(compared.record.resource_type)
     if parent is None:
         return True
     collections = [item for item in parent.children if item.name == difference.path[0]]
     return not any(find_missing_removal(item, None) for item in collections)
 
 
-def _has_value_removal(result: ResourceScanResult, difference: Difference) -> bool:
+def _has_value_removal(result: ReconciledResource, difference: Difference) -> bool:
     name = str(difference.path[0])
-    live = result.live or {}
+    live = result.compared.live or {}
     for value in _list_replacements(result, difference):
-        desired = _set_value(result, live, difference, value)
+        desired = _set_value(result.compared, live, difference, value)
         holds_data = find_held_data(result.record, name, difference.live, desired, live)
         if not holds_data and _is_writable_with_coupled(result, name, desired):
             return True
     return False
 
 
-def _list_replacements(result: ResourceScanResult, difference: Difference) -> list[Any]:
+def _list_replacements(result: ReconciledResource, difference: Difference) -> list[Any]:
     """Return the values that the planner tries in place of an undeclared one."""
     target = difference
     if difference.revertible:
-        target = choose_undeclared_target(result, difference)
+        target = choose_undeclared_target(result.compared, result.memory, difference)
     if has_replacement(target):
         return [target.expected]
-    parent = mapping_or_empty(get_value(result.live, difference.path[:-1]))
+    parent = mapping_or_empty(get_value(result.compared.live, difference.path[:-1]))
     return [ABSENT, get_property(result.record.resource_type, difference.path).get_default(parent)]
 
 
-def _has_change(result: ResourceScanResult, difference: Difference) -> bool:
+def _has_change(result: ReconciledResource, difference: Difference) -> bool:
     name = str(difference.path[0])
-    updates = [_set_value(result, result.live or {}, difference, item) for item in _list_targets(difference)]
+    live = result.compared.live or {}
+    updates = [_set_value(result.compared, live, difference, item) for item in _list_targets(difference)]
     return any(_is_writable_with_coupled(result, name, desired) for desired in updates)
 
 
-def _is_writable_with_coupled(result: ResourceScanResult, name: str, desired: Properties) -> bool:
+def _is_writable_with_coupled(result: ReconciledResource, name: str, desired: Properties) -> bool:
     """Try a write alone, and then with its coupled changes, which the planner adds."""
-    if _is_writable(result, name, desired):
+    if _is_writable(result.compared, name, desired):
         return True
     complete = desired
     for other in _iter_coupled(result, name):
-        complete = _set_value(result, complete, other, other.expected)
-    return complete is not desired and _is_writable(result, name, complete)
+        complete = _set_value(result.compared, complete, other, other.expected)
+    return complete is not desired and _is_writable(result.compared, name, complete)
 
 
 def _list_targets(difference: Difference) -> list[Any]:
@@ -155,7 +156,7 @@ def _list_targets(difference: Difference) -> list[Any]:
     return [expected]
 
 
-def _iter_coupled(result: ResourceScanResult, name: str) -> Iterator[Difference]:
+def _iter_coupled(result: ReconciledResource, name: str) -> Iterator[Difference]:
     """Yield the changes of the other top-level properties that are reverted together with one."""
     declaration = get_declaration(result.record.resource_type)
     if declaration is None:
@@ -169,7 +170,7 @@ def _iter_coupled(result: ResourceScanResult, name: str) -> Iterator[Difference]
         yield from (item for item in changes if item.path[0] in names)
 
 
-def _set_value(result: ResourceScanResult, values: Properties, item: Difference, value: Any) -> Properties:
+def _set_value(compared: ComparedResource, values: Properties, item: Difference, value: Any) -> Properties:
     """Return the properties with `value` in place of a difference's live value."""
     siblings = get_value(values, item.path[:-1])
     current = get_value(values, item.path)
@@ -182,19 +183,19 @@ def _set_value(result: ResourceScanResult, values: Properties, item: Difference,
         rest = [other for other in current if other not in item.live]
         updated = replace_value(values, item.path, [*rest, *list_or_empty(value)])
     else:
-        updated = replace_element(result.record.resource_type, values, item.path, value)
+        updated = replace_element(compared.record.resource_type, values, item.path, value)
     return updated
 
 
-def _is_writable(result: ResourceScanResult, name: str, desired: Properties) -> bool:
-    live = result.live or {}
-    if find_missing_write(result.record, name, desired, live):
+def _is_writable(compared: ComparedResource, name: str, desired: Properties) -> bool:
+    live = compared.live or {}
+    if find_missing_write(compared.record, name, desired, live):
         return False
-    declaration = get_declaration(result.record.resource_type)
-    if declaration is None or result.read_context is None:
+    declaration = get_declaration(compared.record.resource_type)
+    if declaration is None or compared.read_context is None:
         return True
     drifted = frozenset(key for key in {*desired, *live} if desired.get(key) != live.get(key))
-    return _passes_checks(declaration, _OfflineUpdate(result.read_context, desired, live, drifted))
+    return _passes_checks(declaration, _OfflineUpdate(compared.read_context, desired, live, drifted))
 
 
 def _passes_checks(declaration: ResourceType, update: _OfflineUpdate) -> bool:

@@ -27,14 +27,14 @@ from driftwarden.read.api import create_read_context, run_read
 from driftwarden.read.context import ReadContext
 from driftwarden.resources.registry import get_compound, locate_in_parent
 from driftwarden.resources.spec.compound import Compound
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 
 class ConflictFinder:
     """Checks the differences of one resource against what other stacks declare."""
 
-    def __init__(self, result: ResourceScanResult, scanner: ResourceScanner) -> None:
+    def __init__(self, result: ComparedResource, scanner: ResourceScanner) -> None:
         self._result = result
         self._scanner = scanner
         self._edited_elements: dict[str, dict[PropertyPath, str]] = {}

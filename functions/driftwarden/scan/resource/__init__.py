@@ -1,6 +1,6 @@
 """Scan one resource: resolve its expected values, read it, and compare the two.
 
-`scanner.py` runs these steps, and returns a `ResourceScanResult` (`result.py`):
+`scanner.py` runs these steps, and returns a `ComparedResource` (`result.py`):
 
 1. Replace indirect definitions, such as a document in S3, with their values (`expansion.py`).
 2. Read the resource with the package `read`. `withheld.py` describes the reads that were denied.

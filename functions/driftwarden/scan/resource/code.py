@@ -38,7 +38,7 @@ from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.read.access import ReadAccess
 from driftwarden.read.code import MAX_INLINE_BYTES, download_package, match_inline_code
 from driftwarden.read.definitions import is_missing_object
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
@@ -64,22 +64,22 @@ _MODIFIED_REASON: Final = (
 
 def verify_code(
     scanner: ResourceScanner,
-    results: Sequence[ResourceScanResult],
+    results: Sequence[ComparedResource],
     earlier: Mapping[str, CodeCheck | None],
     watched: Collection[str] = (),
-) -> list[ResourceScanResult]:
-    """Return the results with their functions' code checked, unless it already is. Only strict scans check.
+) -> list[ComparedResource]:
+    """Return the results with their functions' code checked. Only strict scans check.
 
     Args:
         scanner: The scanner of the stack.
-        results: Unevaluated results. The check replaces what the snapshot says about the code.
+        results: The check replaces what the snapshot says about the code.
         earlier: The checks of earlier scans by logical id, which make most downloads unnecessary.
         watched: The logical ids of the functions whose replaced code a snapshot would show. A denied
             download does not make their scan incomplete.
     """
     deadline = time.monotonic() + _MAX_SECONDS
 
-    def verify(result: ResourceScanResult) -> ResourceScanResult:
+    def verify(result: ComparedResource) -> ComparedResource:
         record = result.record
         check = CodeCheck(declaration=hash_declaration(record, _CODE_PATH))
         stored = earlier.get(record.logical_id)
@@ -102,16 +102,16 @@ def verify_code(
     return [verified.get(result.record.logical_id, result) for result in results]
 
 
-def _needs_check(result: ResourceScanResult) -> bool:
+def _needs_check(result: ComparedResource) -> bool:
     if result.record.resource_type != "AWS::Lambda::Function":
         return False
-    if result.code_hash is None or result.code_check:  # The read failed, or the code is already checked.
+    if result.code_hash is None:  # The read failed.
         return False
     code = result.record.properties.get("Code")
     return isinstance(code, Mapping) and ("ZipFile" in code or code.keys() >= {"S3Bucket", "S3Key"})
 
 
-def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
+def _is_modified(result: ComparedResource, origin: StateOrigin) -> bool:
     """Return whether a function's code or configuration changed after its deploy."""
     if result.read_context is None:
         return False
@@ -123,7 +123,7 @@ def _is_modified(result: ResourceScanResult, origin: StateOrigin) -> bool:
 
 
 def _update_check(
-    scanner: ResourceScanner, result: ResourceScanResult, check: CodeCheck, deadline: float
+    scanner: ResourceScanner, result: ComparedResource, check: CodeCheck, deadline: float
 ) -> CodeCheck:
     """Return the check with the live and the expected hash. Download the code only if `check` cannot tell."""
     access = scanner.access
@@ -179,7 +179,7 @@ def _check_inline(access: ReadAccess, check: CodeCheck, text: str, function: Map
     return check.model_copy(update={"live_hash": live})
 
 
-def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceScanResult:
+def _add_difference(result: ComparedResource, check: CodeCheck) -> ComparedResource:
     path = (CODE_HASH,)
     differences = [item for item in result.differences if item.path != path]
     if check.live_hash != check.expected_hash:
@@ -202,7 +202,7 @@ def _add_difference(result: ResourceScanResult, check: CodeCheck) -> ResourceSca
     return replace(result, decisions=(*others, *checked))
 
 
-def _replace_gaps(result: ResourceScanResult, gaps: Sequence[Gap]) -> ResourceScanResult:
+def _replace_gaps(result: ComparedResource, gaps: Sequence[Gap]) -> ComparedResource:
     """Lambda does not return the location of the code, so it is a gap until the code was checked."""
     others = [gap for gap in result.resource.gaps if gap.fixable or gap.path[:1] != _CODE_PATH]
     unchecked = sorted(result.record.properties["Code"].keys() - _LOCATION)

@@ -15,7 +15,7 @@ from driftwarden.compare.declared.stack_tags import add_stack_tags
 from driftwarden.core.difference import Difference
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.properties.canonical.tags import normalize_tags
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.secrets.text.references import iter_tokens
 
 TAGS: Final = "Tags"
@@ -59,7 +59,7 @@ def add_inherited_tags(record: ResourceState, inherited: Mapping[str, str]) -> R
     return replace(record, properties=properties)
 
 
-def find_inherited_tag_refusal(result: ResourceScanResult, difference: Difference) -> str:
+def find_inherited_tag_refusal(result: ComparedResource, difference: Difference) -> str:
     """Return a refusal if a tag that looks added may be an inherited tag with another value, or else "".
 
     Any added tag may be, if the launch template's version is deleted or may not be read, unless cdkd's

@@ -20,7 +20,7 @@ from driftwarden.core.model import ABSENT, Outcome, ResourceState, StackState
 from driftwarden.core.property_paths import iter_strings, overlaps
 from driftwarden.core.unknown_values import has_masked, has_unknown
 from driftwarden.properties.canonical.scalars import is_equal_as_type, stringify_scalar
-from driftwarden.scan.resource.result import ResourceScanResult, build_uncompared_result
+from driftwarden.scan.resource.result import ComparedResource, build_uncompared_result
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.state.template.unknowns import CLOUDFORMATION_MASK
 
@@ -35,7 +35,7 @@ _RESTORE: Final = (
 
 def scan_nested_stack(
     record: ResourceState, baseline: ResolvedBaseline, state: StackState
-) -> ResourceScanResult:
+) -> ComparedResource:
     """Return a skipped result, with a difference for each parameter that has another value."""
     result = build_uncompared_result(record, Outcome.SKIPPED, _OWN_REPORT)
     passed = record.properties.get(_PARAMETERS, {})
@@ -79,7 +79,7 @@ def scan_nested_stack(
     )
 
 
-def _add_gap(result: ResourceScanResult, reason: str) -> ResourceScanResult:
+def _add_gap(result: ComparedResource, reason: str) -> ComparedResource:
     """The gap is not fixable, because the nested stack's own scan alerts if that stack cannot be read."""
     gap = Gap(path=(_PARAMETERS,), reason=reason)
     return replace(result, resource=replace(result.resource, gaps=(gap,)))

@@ -18,14 +18,14 @@ from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.scan.resource.expected import ExpectedState
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 
 _RULE: Final = (
     "AWS has not applied the stack update yet. The value that AWS will apply is the expected value."
 )
 
 
-def apply_pending_values(result: ResourceScanResult) -> dict[str, Any]:
+def apply_pending_values(result: ComparedResource) -> dict[str, Any]:
     """Return the top-level properties that have a pending change, as they will be once it is applied."""
     if result.read_context is None or result.live is None:
         return {}
@@ -43,8 +43,8 @@ def apply_pending_values(result: ResourceScanResult) -> dict[str, Any]:
 
 
 def exclude_pending(
-    result: ResourceScanResult, expected: ExpectedState, context: ComparisonContext
-) -> ResourceScanResult:
+    result: ComparedResource, expected: ExpectedState, context: ComparisonContext
+) -> ComparedResource:
     """Return the result with these differences in `pending_differences` instead of `differences`."""
     changed = apply_pending_values(result)
     candidates = [item for item in result.differences if item.path[0] in changed and not item.suppression]

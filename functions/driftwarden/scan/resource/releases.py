@@ -20,12 +20,12 @@ from driftwarden.core.managed_stacks import find_managing_tool, is_same_family
 from driftwarden.core.model import StackState
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.resources.services.ecs.revisions import CODE_SOURCE, read_code_source, runs_presumed_revision
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 
 _REVISION: Final = "TaskDefinition"
 
 
-def check_release(result: ResourceScanResult, state: StackState) -> ResourceScanResult:
+def check_release(result: ComparedResource, state: StackState) -> ComparedResource:
     """Set `is_ordinary_release`. If the revisions cannot be read, the change is a gap instead."""
     result = _name_presumed_revision(result)
     tool = find_managing_tool(state.ref)
@@ -59,7 +59,7 @@ def check_release(result: ResourceScanResult, state: StackState) -> ResourceScan
     return replace(result, differences=(*others, identified), is_ordinary_release=not sources)
 
 
-def _name_presumed_revision(result: ResourceScanResult) -> ResourceScanResult:
+def _name_presumed_revision(result: ComparedResource) -> ComparedResource:
     context = result.read_context
     if result.record.resource_type != "AWS::ECS::Service" or context is None or result.live is None:
         return result
@@ -70,7 +70,7 @@ def _name_presumed_revision(result: ResourceScanResult) -> ResourceScanResult:
     return replace(result, resource=replace(result.resource, passed_over=passed_over))
 
 
-def _replace_with_gap(result: ResourceScanResult, release: Difference, gap: Gap) -> ResourceScanResult:
+def _replace_with_gap(result: ComparedResource, release: Difference, gap: Gap) -> ComparedResource:
     return replace(
         result,
         differences=tuple(item for item in result.differences if item is not release),

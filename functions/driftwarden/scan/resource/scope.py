@@ -11,7 +11,7 @@ from driftwarden.core.findings import DriftPolicy
 from driftwarden.core.model import PropertyPath, StackState
 from driftwarden.core.severity import Severity
 from driftwarden.properties.rules.context import ComparisonContext
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.unique_values import UniqueValues
 from driftwarden.secrets.resolve.resolvers import ReferenceResolver
 
@@ -20,7 +20,7 @@ class OverrideCheck(Protocol):
     """Returns whether a `[[severity]]` entry makes a difference critical. The comparison never calls it."""
 
     def __call__(
-        self, result: ResourceScanResult, difference: Difference, built_in: Severity, *, must_name_value: bool
+        self, result: ComparedResource, difference: Difference, built_in: Severity, *, must_name_value: bool
     ) -> bool:
         """With `must_name_value`, only the entries that have a condition on the value count."""
 

@@ -23,7 +23,7 @@ from driftwarden.core.selector import ResourceSelector
 from driftwarden.core.stacks import StackRef
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.scan.resource.jobs import scan_resources
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.secrets.output.collect import collect_recorded_credentials
 from driftwarden.secrets.resolve.resolvers import LiveResolver
@@ -42,7 +42,7 @@ def read_recorded_holders(scanner: ResourceScanner, only: ResourceSelector) -> N
 
 
 def read_other_holders(
-    scanner: ResourceScanner, only: ResourceSelector, results: Sequence[ResourceScanResult]
+    scanner: ResourceScanner, only: ResourceSelector, results: Sequence[ComparedResource | ReconciledResource]
 ) -> None:
     """Register the live secrets of related stacks and unselected resources, if `results` may hold one."""
     if not _has_free_text(results):
@@ -82,7 +82,9 @@ def read_relatives(scanner: ResourceScanner) -> None:
 
 
 def register_unneeded_secrets(
-    resolver: LiveResolver, scanners: Sequence[ResourceScanner], found: Sequence[Sequence[ResourceScanResult]]
+    resolver: LiveResolver,
+    scanners: Sequence[ResourceScanner],
+    found: Sequence[Sequence[ComparedResource | ReconciledResource]],
 ) -> None:
     """Try to fetch the secrets that no comparison needs, if a result could contain a copy of one."""
     if any(map(_has_free_text, found)):
@@ -105,7 +107,7 @@ def _has_secrets(record: ResourceState) -> bool:
     return may_contain_secrets(record) or bool(collect_recorded_credentials(record))
 
 
-def _has_free_text(results: Sequence[ResourceScanResult]) -> bool:
+def _has_free_text(results: Sequence[ComparedResource | ReconciledResource]) -> bool:
     """Return whether a report would show an error message, or a value long enough to be a secret."""
     for result in results:
         if is_incomplete(result.resource):

@@ -13,7 +13,7 @@ from driftwarden.compare.coverage import list_unneeded_paths
 from driftwarden.core.model import NotComparedCause, PropertyPath, StackState
 from driftwarden.core.property_paths import is_within, iter_strings
 from driftwarden.core.stacks import StackRef
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.secrets.resolve.required_reads import NOT_READ_YET
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH
@@ -24,7 +24,7 @@ UNREAD_SECRETS_WARNING: Final = (
 )
 
 
-def record_read(result: ResourceScanResult, state: StackState, redactor: Redactor) -> None:
+def record_read(result: ComparedResource, state: StackState, redactor: Redactor) -> None:
     """Note whether a read has shown a resource's NoEcho values to the redactor."""
     record = result.record
     paths: list[PropertyPath] = []
@@ -38,7 +38,7 @@ def record_read(result: ResourceScanResult, state: StackState, redactor: Redacto
         mark_as_known(state.ref, record.logical_id, redactor)
 
 
-def _has_failed(result: ResourceScanResult, path: PropertyPath) -> bool:
+def _has_failed(result: ComparedResource, path: PropertyPath) -> bool:
     resource = result.resource
     if is_within(path, resource.withheld_paths):
         return False  # No scan may read it, so masking more would never end.
@@ -51,7 +51,7 @@ def mark_as_known(stack: StackRef, logical_id: str, redactor: Redactor) -> None:
     redactor.searched_holders.add((stack, logical_id))
 
 
-def mask_unread_secrets(state: StackState, results: Sequence[ResourceScanResult], redactor: Redactor) -> bool:
+def mask_unread_secrets(state: StackState, results: Sequence[ReconciledResource], redactor: Redactor) -> bool:
     """Mask the differing texts that could be a secret which was not read. Return whether there are any."""
     unread = redactor.failed_holders - redactor.searched_holders
     # Nested stacks pass secrets to each other.
@@ -61,7 +61,7 @@ def mask_unread_secrets(state: StackState, results: Sequence[ResourceScanResult]
 
 
 def mask_possible_secrets(
-    results: Sequence[ResourceScanResult], lengths: Collection[int], redactor: Redactor
+    results: Sequence[ReconciledResource], lengths: Collection[int], redactor: Redactor
 ) -> bool:
     """Mask each differing text that could hold a secret of these lengths. Return whether there is one."""
     texts = [text for result in results for text in _iter_possible_secrets(result, lengths)]
@@ -70,7 +70,7 @@ def mask_possible_secrets(
     return bool(texts)
 
 
-def _iter_possible_secrets(result: ResourceScanResult, secret_lengths: Collection[int]) -> Iterator[str]:
+def _iter_possible_secrets(result: ReconciledResource, secret_lengths: Collection[int]) -> Iterator[str]:
     """Yield the texts of a resource's differences that are not in its baseline and could hold a secret."""
     declared = set(iter_strings(result.record.baseline))
     for item in result.differences:

@@ -10,7 +10,7 @@ from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.hashing import SecretHasher
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 if TYPE_CHECKING:
@@ -28,10 +28,10 @@ class LiveLookups:
 
     def compare_again(
         self,
-        result: ResourceScanResult,
+        result: ComparedResource,
         record: ResourceState,
         records: Mapping[str, ResourceState] | None = None,
-    ) -> ResourceScanResult:
+    ) -> ComparedResource:
         scanner = self.scanner
         if records is not None:
             context = replace(scanner.context, siblings=records)
@@ -40,8 +40,8 @@ class LiveLookups:
 
     def verify_code(
         self,
-        results: Sequence[ResourceScanResult],
+        results: Sequence[ComparedResource],
         earlier: Mapping[str, CodeCheck | None],
         watched: Collection[str] = (),
-    ) -> list[ResourceScanResult]:
+    ) -> list[ComparedResource]:
         return verify_code(self.scanner, results, earlier, watched)

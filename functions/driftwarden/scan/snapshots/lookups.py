@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Protocol
 from driftwarden.core.code_check import CodeCheck
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.resource.hashing import SecretHasher
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 
 if TYPE_CHECKING:
     from driftwarden.cloudtrail.event_history import EventHistory
@@ -31,10 +31,10 @@ class ScanLookups(Protocol):
 
     def compare_again(
         self,
-        result: ResourceScanResult,
+        result: ComparedResource,
         record: ResourceState,
         records: Mapping[str, ResourceState] | None = None,
-    ) -> ResourceScanResult:
+    ) -> ComparedResource:
         """Compare what AWS answered for `result` with another declaration, in a stack of other `records`.
 
         A request is sent only if that declaration needs a new one, or if a batch answered it the first time.
@@ -42,8 +42,8 @@ class ScanLookups(Protocol):
 
     def verify_code(
         self,
-        results: Sequence[ResourceScanResult],
+        results: Sequence[ComparedResource],
         earlier: Mapping[str, CodeCheck | None],
         watched: Collection[str] = (),
-    ) -> list[ResourceScanResult]:
+    ) -> list[ComparedResource]:
         """Return the results with their functions' code checked, as `scan/resource/code.py` describes."""

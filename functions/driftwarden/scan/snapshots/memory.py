@@ -11,7 +11,7 @@ from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import read_relatives
 from driftwarden.scan.snapshots.live import LiveLookups
@@ -42,7 +42,7 @@ class LoadedMemory(StackMemory):
     events: EventHistory | None = None
     is_first: bool = False
 
-    def compare(self, scanner: ResourceScanner, results: Sequence[ResourceScanResult]) -> Reconciled:
+    def compare(self, scanner: ResourceScanner, results: Sequence[ComparedResource]) -> Reconciled:
         """Reconcile a stack's results. If KMS denies a scanner the key, do so without the snapshot."""
         now = format_timestamp(datetime.now(UTC))
         hashers = create_hasher(self.get_key), create_hasher(self.get_optional_key)
@@ -66,7 +66,7 @@ class LoadedMemory(StackMemory):
         return reconciled
 
     def _learn_secrets(
-        self, scanner: ResourceScanner, results: Sequence[ResourceScanResult], snapshot: StackSnapshot
+        self, scanner: ResourceScanner, results: Sequence[ComparedResource], snapshot: StackSnapshot
     ) -> None:
         """Let the redactor recognize each secret of which a newly stored value could contain a copy."""
         if self.is_first:  # The parent and nested stacks may have no stored hashes either.

@@ -14,9 +14,9 @@ from driftwarden.core.model import StackState
 from driftwarden.findings.model.finding import ProvedClosure, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sealing import unseal_evidence
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.scan.resource.scope import StackScope
-from driftwarden.scan.snapshots.diff import ResourceDiff, SnapshotDiffer
+from driftwarden.scan.snapshots.diff import FinishedResource, SnapshotDiffer
 from driftwarden.scan.snapshots.lookups import ScanLookups
 from driftwarden.scan.snapshots.open_findings.acceptances import list_acceptances
 from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
@@ -57,7 +57,7 @@ class Reconciled:
         problem: Why the snapshot could not be compared, or "".
     """
 
-    results: Sequence[ResourceScanResult]
+    results: Sequence[ReconciledResource]
     closures: Mapping[str, ProvedClosure] = field(default_factory=dict)
     next_snapshot: StackSnapshot | None = None
     problem: str = ""
@@ -65,7 +65,7 @@ class Reconciled:
 
 def reconcile(
     scope: StackScope,
-    results: Sequence[ResourceScanResult],
+    results: Sequence[ComparedResource],
     memory: StackMemory,
     lookups: ScanLookups,
     now: str,
@@ -75,8 +75,9 @@ def reconcile(
     Raises:
         PublishError: A secret must be hashed, and `lookups.hasher` has no key.
     """
-    if memory.removal_blocker:
-        return Reconciled([replace(result, removal_blocker=memory.removal_blocker) for result in results])
+    if blocker := memory.removal_blocker:
+        checked = check_without_snapshot(scope, lookups, results)
+        return Reconciled([replace(r, memory=replace(r.memory, removal_blocker=blocker)) for r in checked])
 
     state = scope.state
     snapshot = memory.snapshot
@@ -85,10 +86,10 @@ def reconcile(
         snapshot_id = snapshot.id if snapshot else ""
     findings = [unseal_evidence(item, scope.resolver.redactor.get_value_key) for item in memory.findings]
     checker = OpenFindingChecker(scope, lookups, findings, lookups.optional_hasher, snapshot_id)
-    if memory.problem:
-        results = [_mark_void_acceptances(state, result, memory) for result in results]
     if memory.problem or snapshot is None:
         checked = check_without_snapshot(scope, lookups, results, checker)
+        if memory.problem:
+            checked = [_mark_void_acceptances(state, result, memory) for result in checked]
         return Reconciled(checked, checker.ends, problem=memory.problem)
 
     stored = follow_resources(snapshot.resources, state)
@@ -115,9 +116,9 @@ def reconcile(
 
 
 def _mark_void_acceptances(
-    state: StackState, result: ResourceScanResult, memory: StackMemory
-) -> ResourceScanResult:
-    """Fill in `result.ended_acceptances`, in a scan that could not compare with the snapshot.
+    state: StackState, result: ReconciledResource, memory: StackMemory
+) -> ReconciledResource:
+    """Fill in `ended_acceptances`, in a scan that could not compare with the snapshot.
 
     Those acceptances no longer suppress anything. They are the ones that the snapshot lists as void, if it
     was loaded, and the ones that are older than an open finding at their path. That finding could not have
@@ -131,14 +132,14 @@ def _mark_void_acceptances(
 
     open_findings = [finding for finding in memory.findings if finding.is_open and finding.logical_id == name]
     opened_at = {finding.path: format_timestamp(finding.timeline.first_seen) for finding in open_findings}
-    for acceptance in list_acceptances(state, result):
+    for acceptance in list_acceptances(state, result.record):
         if acceptance.accepted_at < opened_at.get(format_path(acceptance.path), ""):
             ended.add(acceptance.id)
-    return replace(result, ended_acceptances=frozenset(ended))
+    return replace(result, memory=replace(result.memory, ended_acceptances=ended))
 
 
 def _merge_resources(
-    stored: dict[str, ResourceSnapshot], diffs: Sequence[ResourceDiff], state: StackState
+    stored: dict[str, ResourceSnapshot], diffs: Sequence[FinishedResource], state: StackState
 ) -> dict[str, ResourceSnapshot]:
     """Return the latest snapshot of each resource that may still be in the stack."""
     updated = {diff.result.record.logical_id: diff.snapshot for diff in diffs}

@@ -7,9 +7,10 @@ and must not report what a failed stack update left behind.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource, ResourceMemory
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.deploys.failed_stacks import exclude_failure_effects
 from driftwarden.scan.snapshots.lookups import ScanLookups
@@ -21,18 +22,18 @@ if TYPE_CHECKING:
 def check_without_snapshot(
     scope: StackScope,
     lookups: ScanLookups,
-    results: Sequence[ResourceScanResult],
+    results: Sequence[ComparedResource],
     findings: OpenFindingChecker | None = None,
-) -> list[ResourceScanResult]:
-    """Check Lambda code, remove what a failed stack operation left, and check the open `findings`, if any.
-
-    The first two steps skip a result that has already been through them.
-    """
-    checked = []
-    for result in lookups.verify_code(results, earlier={}):
-        if findings is None:
-            checked.append(exclude_failure_effects(scope, lookups, result))
-        else:
-            filtered = exclude_failure_effects(scope, lookups, result, findings.list_open_paths(result))
-            checked.append(findings.check(filtered).result)
-    return checked
+) -> list[ReconciledResource]:
+    """Check Lambda code, remove what a failed stack operation left, and check the open `findings`, if any."""
+    reconciled = []
+    for compared, verified in zip(results, lookups.verify_code(results, earlier={}), strict=True):
+        open_paths = findings.list_open_paths(compared) if findings else ()
+        refined, origins, uncertain_paths = exclude_failure_effects(scope, lookups, verified, open_paths)
+        memory = ResourceMemory(origins=origins)
+        if findings:
+            refined = findings.check(refined).result
+            memory = replace(memory, earlier_findings=findings.list_earlier(compared))
+        result = ReconciledResource.from_compared(compared, refined)
+        reconciled.append(replace(result, memory=memory, uncertain_paths=uncertain_paths))
+    return reconciled

@@ -258,7 +258,7 @@ def test_edit_keeps_its_severity_if_its_earlier_value_is_riskier() -> None:
     memory = ScannerMemory()
     for value in ("MUTABLE", "IMMUTABLE"):
         details = scan(make_record("ECR::Repository", {}), {"ImageTagMutability": value})
-        result = memory.compare(details.scanner, details.results[0])
+        result = memory.compare(details.scanner, details.results[0].compared)
     result = StackEvaluator(details.scanner, (), SELECT_ALL, RuleUsage()).evaluate(result)
     plan = plan_stack(replace(details, results=(result,)))
     assert [item.severity for _, item in plan.list_items()] == ["low"]

@@ -29,8 +29,9 @@ from driftwarden.remediation.plan.removal import find_removal_blocker, find_unco
 from driftwarden.remediation.plan.risks import list_plan_warnings
 from driftwarden.remediation.write.dry_run import Blocker
 from driftwarden.resources.spec.children import Removal
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, EvaluatedResource, ResourceMemory
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
+from tests.support.scanners import wrap_evaluated
 
 FOLLOW_UP = "another step is needed after the revert"
 PUBLIC = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*"}
@@ -160,7 +161,7 @@ def test_refusal_that_no_selection_lifts(fields: dict[str, Any], text: str) -> N
 
 
 def test_nothing_is_removed_while_acceptances_are_unknown() -> None:
-    result = Mock(removal_blocker="")
+    result = Mock(memory=ResourceMemory())
     assert not find_removal_blocker(result, Mock(acceptances_error=""))
     assert "could not be loaded" in find_removal_blocker(result, Mock(acceptances_error="denied"))
 
@@ -208,9 +209,9 @@ def test_removal_of_a_child(
     assert method._replace(warnings=()) == RemovalMethod(how, cannot)
 
 
-def make_policy(copies: dict[str, Any], edited: Sequence[str], declared: Any = ABSENT) -> ResourceScanResult:
+def make_policy(copies: dict[str, Any], edited: Sequence[str], declared: Any = ABSENT) -> EvaluatedResource:
     """Return the result of a policy whose roles have the given documents."""
-    result = ResourceScanResult(
+    result = ComparedResource(
         record=Mock(),
         resource=Mock(),
         read_context=Mock(),
@@ -220,7 +221,7 @@ def make_policy(copies: dict[str, Any], edited: Sequence[str], declared: Any = A
     if declared is not ABSENT:
         result = replace(result, resolved_baseline=ResolvedBaseline(values={DOCUMENT: declared}))
     by_target = {target: replace(result, live=live and {DOCUMENT: live}) for target, live in copies.items()}
-    return replace(result, copies=by_target)
+    return wrap_evaluated(replace(result, copies=by_target))
 
 
 def edit_copy(target: str, expected: Any = "deployed") -> Difference:
@@ -240,9 +241,9 @@ def test_document_comes_from_the_selected_copy_or_an_intact_one(
 ) -> None:
     copies = {"gone": None, "web": {"Id": "web"}, "job": {"Id": "job"}}
     result = select_copies(make_policy(copies, edited, {"Id": "declared"}), [edit_copy(selected)])
-    assert result.live == {DOCUMENT: {"Id": document}}
-    assert result.read_context is not None
-    assert result.read_context.skipped_targets == skipped
+    assert result.compared.live == {DOCUMENT: {"Id": document}}
+    assert result.compared.read_context is not None
+    assert result.compared.read_context.skipped_targets == skipped
 
 
 def test_resource_without_copies_is_planned_as_it_is() -> None:

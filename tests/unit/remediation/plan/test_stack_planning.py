@@ -348,11 +348,11 @@ def test_attachment_is_put_back_with_one_valid_request_that_its_session_allows(
     scanner, settings = make_scanner(record, (), "report"), ScanSettings(strict=False)
     result = prepare_recreation(rescan_resource(scanner, record, settings), scanner)
     planned, _ = plan_resource(result, scanner, settings)
-    assert planned and result.read_context
+    assert planned and result.compared.read_context
     values, drifted = planned.desired.values, planned.desired.drifted
     apply_update(
         UpdateContext(
-            result.read_context,
+            result.compared.read_context,
             sender=LiveSender(CLIENTS, NO_DELAYS),
             desired=values,
             live={},

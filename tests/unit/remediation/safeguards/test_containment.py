@@ -309,11 +309,11 @@ def test_request_to_aws_removes_one_rule_and_does_not_restore_the_other(
     paths = [item.path_segments for _, item in plan.list_items()]
     step, _ = plan_resource(result, details.scanner, details.settings, paths)
     assert step
-    assert result.read_context
+    assert result.compared.read_context
     values, drifted = step.desired.values, step.desired.drifted
     apply_update(
         UpdateContext(
-            result.read_context,
+            result.compared.read_context,
             sender=LiveSender(CLIENTS, NO_DELAYS),
             desired=values,
             live=live,

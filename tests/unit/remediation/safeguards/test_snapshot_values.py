@@ -25,11 +25,11 @@ from driftwarden.remediation.safeguards.snapshot_values import (
     is_initial,
 )
 from driftwarden.scan.evaluate.evaluation import StackEvaluator
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, EvaluatedResource, ReconciledResource
 from driftwarden.scan.resource.trusted_values import find_initial_value
 from driftwarden.scan.settings import ScanSettings
 from tests.support.reverts.planning import expect_refusal, expect_resolved
-from tests.support.scanners import make_scanner, rescan_offline
+from tests.support.scanners import make_scanner, rescan_offline, wrap_evaluated
 from tests.support.tables import table
 
 QUEUE, FUNCTION, BUCKET = "AWS::SQS::Queue", "AWS::Lambda::Function", "AWS::S3::Bucket"
@@ -61,9 +61,8 @@ def plan_claim(
     claim = Difference(
         path=path, expected=earlier, live=get_element(kind, live, path), expected_from=ExpectedFrom.CAPTURE
     )
-    result = replace(
-        rescan_offline(scanner, record, live, settings), differences=(claim,), without_snapshot=()
-    )
+    compared = replace(rescan_offline(scanner, record, live, settings).compared, differences=())
+    result = replace(ReconciledResource.from_compared(compared), differences=(claim,))
     result = StackEvaluator(scanner, (), settings.only, RuleUsage()).evaluate(result)
     return plan_resource(result, scanner, settings)
 
@@ -79,7 +78,7 @@ def test_field_added_to_a_declared_element_is_not_blamed_on_the_snapshot() -> No
     scanner = make_scanner(record, (), "drift")
     settings = ScanSettings(undeclared="drift", strict=False)
     result = rescan_offline(scanner, record, {"Targets": [{**target, "Input": "{}"}]}, settings)
-    planned = plan_removal(replace(result, without_snapshot=result.differences), scanner)
+    planned = plan_removal(result, scanner)
     assert planned
     assert [item.cannot for item in planned.removal.items] == [
         "the value is nested in a list element that the template declares. Remove the value manually"
@@ -197,15 +196,17 @@ def test_snapshot_cannot_make_a_revert_undo_an_accepted_value(template: Properti
     assert planned == (None, [])
 
 
-def make_result(kind: str, live: Properties, template: Properties, *own: Difference) -> ResourceScanResult:
+def make_result(kind: str, live: Properties, template: Properties, *own: Difference) -> EvaluatedResource:
     """`own` are the differences that the scan finds without the snapshot. The stack has the tag `team`."""
     record = ResourceState(
         logical_id="It", resource_type=kind, physical_id="it", properties=template, stack_tags={"team": "a"}
     )
-    return ResourceScanResult(record=record, resource=Mock(), live=live, without_snapshot=own)
+    return replace(
+        wrap_evaluated(ComparedResource(record=record, resource=Mock(), live=live, differences=own)), pairs=()
+    )
 
 
-def is_written(result: ResourceScanResult, claim: Difference) -> bool:
+def is_written(result: EvaluatedResource, claim: Difference) -> bool:
     return not find_snapshot_refusal(result, make_scanner(result.record, (), "drift"), claim)
 
 
@@ -349,7 +350,7 @@ FOREIGN = Suppression(kind=SuppressionKind.OTHER_STACK)
     },
 )
 def test_origin_of_a_difference(own: Difference, claim: Difference, relies_on_snapshot: bool) -> None:
-    assert is_from_snapshot(make_result(QUEUE, {}, {}, own), claim) is relies_on_snapshot
+    assert is_from_snapshot(make_result(QUEUE, {}, {}, own).compared, claim) is relies_on_snapshot
 
 
 @table(
@@ -398,7 +399,9 @@ def test_initial_value(kind: str, template: Properties, path: PropertyPath, valu
 
 
 def test_advice_says_that_a_value_was_absent() -> None:
-    assert describe_earlier_value(make_result(QUEUE, {}, {}), EXTRA).endswith("DelaySeconds was absent")
+    assert describe_earlier_value(make_result(QUEUE, {}, {}).compared, EXTRA).endswith(
+        "DelaySeconds was absent"
+    )
 
 
 @table(

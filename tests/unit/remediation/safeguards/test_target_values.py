@@ -17,14 +17,11 @@ from driftwarden.remediation.plan.removal import plan_removal
 from driftwarden.remediation.safeguards.snapshot_values import SNAPSHOT_LABEL
 from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.remediation.write.desired import DesiredProperties
-from driftwarden.scan.resource.hashing import create_hasher
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.undeclared_targets import has_replacement
 from driftwarden.scan.settings import ScanSettings
-from driftwarden.scan.snapshots.diff import SnapshotDiffer
-from driftwarden.scan.snapshots.live import LiveLookups
-from driftwarden.scan.snapshots.open_findings.checker import OpenFindingChecker
-from tests.support.scanners import make_record, make_scanner, rescan_offline
+from tests.support.scan.captures import ScannerMemory
+from tests.support.scanners import make_record, make_scanner, rescan_offline, wrap_evaluated
 from tests.support.tables import table
 
 BLOCK = "PublicAccessBlockConfiguration"
@@ -39,20 +36,11 @@ def revert(
     acceptances: tuple[Acceptance, ...] = (),
 ) -> tuple[list[PlannedRemoval], Properties]:
     """Return the items and the result of all removals. A scanner captured `before`, unless that is None."""
-    scanner, snapshot = make_scanner(record, (), "report", *acceptances), None
-    hasher = create_hasher(lambda: b"key")
-    findings = OpenFindingChecker(scanner, LiveLookups(scanner), (), hasher, "")
-    differ = SnapshotDiffer(
-        scope=scanner,
-        lookups=LiveLookups(scanner),
-        hasher=hasher,
-        findings=findings,
-        now="2026-01-01T00:00:00Z",
-    )
+    scanner = make_scanner(record, (), "report", *acceptances)
     settings = ScanSettings(only=ResourceSelector.parse([only] if only else []), strict=False)
     if before is not None:
-        _, snapshot = differ.diff(rescan_offline(scanner, record, before, ScanSettings(strict=False)), None)
-        settings = replace(settings, select_differences=lambda _, found: [differ.diff(found[0], snapshot)[0]])
+        settings = replace(settings, load_memory=ScannerMemory().load)
+        rescan_offline(scanner, record, before, settings)
     result = rescan_offline(scanner, record, live, settings)
     resolved = plan_removal(result, scanner, settings.only)
     if resolved is None:
@@ -131,8 +119,8 @@ HASHED_SIZE = replace(SIZE, live="sha256:1f")
 def choose(item: Difference, live: Properties | None, *changes: Difference, **declared: Any) -> Difference:
     """Choose the target for a function whose snapshot shows `changes`."""
     record = make_record("Lambda::Function", declared)
-    result = ResourceScanResult(
-        record=record, resource=Mock(), live=live, snapshot_changes=changes, without_snapshot=()
+    result = wrap_evaluated(
+        ComparedResource(record=record, resource=Mock(), live=live), snapshot_changes=changes
     )
     return choose_target(result, make_scanner(record, (), "drift"), item)
 

@@ -28,7 +28,7 @@ from driftwarden.resources.skipped import NESTED_STACK_TYPE, should_read
 from driftwarden.scan.decisions import explain_result
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedStateBuilder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.secrets.output.collect import register_live_secrets, register_recorded_secrets
 from driftwarden.secrets.output.findings import build_finding
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
@@ -134,7 +134,7 @@ def _compare_properties(
     if gaps:
         response["gaps"] = list(map(dump_dataclass, baseline.redactor.redact_resource(resource).gaps))
     if decisions is not None:
-        result = ResourceScanResult(
+        result = ComparedResource(
             record=record,
             resource=resource,
             differences=tuple(differences),
@@ -142,7 +142,7 @@ def _compare_properties(
             live=live,
             decisions=tuple(decisions),
         )
-        response["why"] = [row.to_json() for row in explain_result(result)]
+        response["why"] = [row.to_json() for row in explain_result(ReconciledResource.from_compared(result))]
     return response
 
 

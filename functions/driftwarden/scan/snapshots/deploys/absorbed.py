@@ -19,7 +19,7 @@ from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, map_leaves, overlaps, replace_value
 from driftwarden.scan.resource.hashing import ValueEncoder, is_hashed
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.secrets.text.references import MASK, iter_tokens
 
@@ -27,7 +27,7 @@ from driftwarden.secrets.text.references import MASK, iter_tokens
 def restore_absorbed(
     deploy: DeploySnapshot,
     paths: Sequence[PropertyPath],
-    result: ResourceScanResult,
+    result: ComparedResource,
     encoder: ValueEncoder,
 ) -> ResourceState:
     """Return the resource's state as if cdkd had not recorded the edited values at `paths` as expected.

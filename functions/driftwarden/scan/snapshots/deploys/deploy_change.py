@@ -22,7 +22,7 @@ from driftwarden.properties.rules.elements import get_element, get_property, has
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.deploys.unexplained_values import UnexplainedValueFinder
 from driftwarden.scan.snapshots.origin import OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot, OpenFinding
@@ -51,7 +51,7 @@ class DeployChange:
     encoder: ValueEncoder
 
     def apply(
-        self, result: ResourceScanResult, context: ComparisonContext, origins: OriginFinder
+        self, result: ComparedResource, context: ComparisonContext, origins: OriginFinder
     ) -> DeploySnapshot:
         """Return `new`, with the earlier value wherever the stack update does not explain a change.
 
@@ -103,7 +103,7 @@ class DeployChange:
         )
 
     def _remove_open_edits(
-        self, undeclared_values: Any, result: ResourceScanResult, skipped: Sequence[PropertyPath]
+        self, undeclared_values: Any, result: ComparedResource, skipped: Sequence[PropertyPath]
     ) -> _CorrectedValues:
         """Take the edits of open findings out of `undeclared_values`, so that they are still reported."""
         record = self.encoder.record
@@ -176,7 +176,7 @@ class DeployChange:
 
 
 def _list_template_paths(
-    record: ResourceState, result: ResourceScanResult, open_paths: Sequence[PropertyPath]
+    record: ResourceState, result: ComparedResource, open_paths: Sequence[PropertyPath]
 ) -> list[PropertyPath]:
     """List the paths whose expected value comes from the template, and not from an earlier read.
 

@@ -21,7 +21,7 @@ from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.properties.rules.elements import get_element, get_property
 from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.deploys.outdated_values import find_leftover_signal, has_correct_hash
 from driftwarden.scan.snapshots.lookups import ScanLookups
@@ -41,7 +41,7 @@ class FailureSignalFinder:
     scope: StackScope
     lookups: ScanLookups
     operation: FailedOperation
-    result: ResourceScanResult
+    result: ComparedResource
     snapshot: ResourceSnapshot | None
 
     def find(self, item: Difference) -> DeploySignal:
@@ -159,21 +159,21 @@ class FailureSignalFinder:
         return name != CODE_HASH and now.get(name) == before.get(name)
 
     @cached_property
-    def _version_scans(self) -> list[ResourceScanResult]:
+    def _version_scans(self) -> list[ComparedResource]:
         """Scans of the resource against each set of properties in the stack's events, not the template.
 
         They show whether CloudFormation deployed a live value. Their differences are never reported.
         """
         return [self._rescan(version) for version in self.operation.load_versions()]
 
-    def _rescan(self, version: RecordedVersion) -> ResourceScanResult:
+    def _rescan(self, version: RecordedVersion) -> ComparedResource:
         rescan = self.lookups.compare_again(self.result, version.records[self._logical_id], version.records)
         if _has_difference(self.result, (CODE_HASH,)):
             checks = {self._logical_id: self.result.code_check}
             (rescan,) = self.lookups.verify_code([rescan], checks)
         return rescan
 
-    def _matches_version(self, item: Difference, rescan: ResourceScanResult) -> bool:
+    def _matches_version(self, item: Difference, rescan: ComparedResource) -> bool:
         """Return whether a stack event shows that CloudFormation deployed a difference's live value.
 
         `rescan` compared the resource with the properties in that event. It must have no difference at the
@@ -198,5 +198,5 @@ class FailureSignalFinder:
         return not (is_omitted and self._has_changed_since_snapshot(item))
 
 
-def _has_difference(result: ResourceScanResult, path: PropertyPath) -> bool:
+def _has_difference(result: ComparedResource, path: PropertyPath) -> bool:
     return overlaps(path, [item.path for item in result.differences if not item.suppression])

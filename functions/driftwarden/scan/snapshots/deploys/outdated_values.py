@@ -16,8 +16,8 @@ from typing import Final
 
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Kind
-from driftwarden.core.model import ABSENT, StackState
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.core.model import ABSENT, PropertyPath, StackState
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 from driftwarden.scan.snapshots.values.correct_values import (
@@ -35,10 +35,10 @@ _REASON: Final = (
 )
 
 
-def mark_outdated_values(
-    result: ResourceScanResult, stored: ResourceSnapshot | None, state: StackState, origins: OriginFinder
-) -> ResourceScanResult:
-    """List in `result.outdated_paths` the differences that a stack update may just not have reached yet.
+def list_outdated_paths(
+    result: ComparedResource, stored: ResourceSnapshot | None, state: StackState, origins: OriginFinder
+) -> tuple[PropertyPath, ...]:
+    """List the differences that a stack update may just not have reached yet.
 
     Their live value had no drift in the last scan outside a stack update, as the hashes in `stored` show.
     While an update is running, `omit_outdated_values` keeps them from counting as drift.
@@ -51,12 +51,12 @@ def mark_outdated_values(
         signal = find_leftover_signal(item, result, stored, state, hash_property)
         if origins.find(result, [item], signal).is_deploy:
             paths.append(item.path)
-    return replace(result, outdated_paths=tuple(paths))
+    return tuple(paths)
 
 
 def find_leftover_signal(
     item: Difference,
-    result: ResourceScanResult,
+    result: ComparedResource,
     stored: ResourceSnapshot | None,
     state: StackState,
     hash_property: Callable[[str], str] | None = None,
@@ -96,7 +96,7 @@ def has_correct_hash(stored: ResourceSnapshot, name: str) -> bool:
     )
 
 
-def omit_outdated_values(result: ResourceScanResult) -> ResourceScanResult:
+def omit_outdated_values(result: ReconciledResource) -> ReconciledResource:
     """List each value that a running stack update has yet to change as not compared, instead of as drift."""
     kept = []
     gaps = list(result.resource.gaps)
@@ -104,13 +104,13 @@ def omit_outdated_values(result: ResourceScanResult) -> ResourceScanResult:
         if item.suppression or item.path not in result.outdated_paths:
             kept.append(item)
         else:
-            gaps.append(Gap(path=result.mask_path(item), reason=_REASON))
+            gaps.append(Gap(path=result.compared.mask_path(item), reason=_REASON))
     return replace(result, differences=tuple(kept), resource=replace(result.resource, gaps=tuple(gaps)))
 
 
 def was_correct(
     item: Difference,
-    result: ResourceScanResult,
+    result: ComparedResource,
     correct: Mapping[str, str],
     hash_property: Callable[[str], str] | None = None,
 ) -> bool:
@@ -135,7 +135,7 @@ def was_correct(
     return any(part in f"{hashes} {attached}" for part in parts)
 
 
-def _hash_property(result: ResourceScanResult, name: str) -> str:
+def _hash_property(result: ComparedResource, name: str) -> str:
     """Return the hash of a live property, or "" if it is unset."""
     value = get_nonempty_values(result).get(name, ABSENT)
     if value is ABSENT:

@@ -22,7 +22,7 @@ from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.resources.registry import select_reader
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.scan.snapshots.values.template_change import TemplateChange
@@ -57,7 +57,7 @@ class UnexplainedValueFinder:
     template: TemplateChange
     open_paths: Sequence[PropertyPath]
     encoder: ValueEncoder
-    result: ResourceScanResult
+    result: ComparedResource
     context: ComparisonContext
     origins: OriginFinder
 

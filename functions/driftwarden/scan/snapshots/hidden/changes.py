@@ -24,7 +24,7 @@ from driftwarden.core.property_paths import overlaps, truncate_at_list
 from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, isolate_copy
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.hidden.hashes import HashChecker
 from driftwarden.scan.snapshots.hidden.values import (
@@ -62,7 +62,7 @@ class HiddenChanges:
 
 
 def find_hidden_changes(
-    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+    result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
     """Compare the live values whose declared value is unknown with the hashes that were `stored`."""
     if result.copies:
@@ -71,7 +71,7 @@ def find_hidden_changes(
 
 
 def _compare_policy_copies(
-    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+    result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
     """Compare the unknown values of an inline policy with their hashes, in each role, user or group.
 
@@ -94,7 +94,7 @@ def _compare_policy_copies(
 
 
 def _compare_values(
-    result: ResourceScanResult, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
+    result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
 ) -> HiddenChanges:
     unknown_now = _index_unknown(result, checker.encoder.baseline.values, checker.scope)
     values = _add_possibly_unknown(unknown_now, result, checker.encoder.record, checker.scope)
@@ -141,7 +141,7 @@ def _clear_update_flag(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
 
 def _add_possibly_unknown(
     unknown_now: dict[PropertyPath, HiddenValue],
-    result: ResourceScanResult,
+    result: ComparedResource,
     record: ResourceState,
     scope: StackScope,
 ) -> dict[PropertyPath, HiddenValue]:
@@ -168,7 +168,7 @@ def _add_possibly_unknown(
 
 
 def _index_unknown(
-    result: ResourceScanResult, declared: Properties, scope: StackScope
+    result: ComparedResource, declared: Properties, scope: StackScope
 ) -> dict[PropertyPath, HiddenValue]:
     """Return the live value at each path where `declared` is unknown."""
     if not contains_unknown(declared):

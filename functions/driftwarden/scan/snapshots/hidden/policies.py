@@ -34,7 +34,7 @@ from driftwarden.properties.canonical.policy import is_policy
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
 from driftwarden.secrets.output.declaration_hashes import hash_value
@@ -44,12 +44,12 @@ _REASON: Final = "the policy's secret or unknown parts were compared only with a
 
 
 def check_hidden_policies(
-    result: ResourceScanResult,
+    result: ComparedResource,
     stored: Mapping[str, ForeignPolicySnapshot],
     encoder: ValueEncoder,
     context: ComparisonContext,
     origins: OriginFinder,
-) -> tuple[ResourceScanResult, dict[str, ForeignPolicySnapshot]]:
+) -> tuple[ComparedResource, dict[str, ForeignPolicySnapshot]]:
     """Suppress the differences for policies that another stack declares with secret or unknown parts.
 
     Such a policy cannot be fully checked against that stack's template, so its hash is compared between
@@ -85,7 +85,7 @@ def check_hidden_policies(
 def _build_trusted_entry(
     item: Difference,
     old: ForeignPolicySnapshot | None,
-    result: ResourceScanResult,
+    result: ComparedResource,
     encoder: ValueEncoder,
     context: ComparisonContext,
     origins: OriginFinder,
@@ -116,7 +116,7 @@ def _build_trusted_entry(
     return None
 
 
-def _find_revision(item: Difference, result: ResourceScanResult, context: ComparisonContext) -> str:
+def _find_revision(item: Difference, result: ComparedResource, context: ComparisonContext) -> str:
     """Return an id of the last update of the stack that declares a policy, unless wildcards were added.
 
     Returns:

@@ -30,7 +30,7 @@ from driftwarden.resources.registry import list_property_paths
 from driftwarden.scan.resource.hashing import SecretHasher
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, find_target, isolate_copy
 from driftwarden.scan.resource.rating import DifferenceRater
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.lookups import ScanLookups
 from driftwarden.scan.snapshots.open_findings.decision import FindingDecider
@@ -60,7 +60,7 @@ class CheckedResource(NamedTuple):
         retained_paths: The paths of those added differences.
     """
 
-    result: ResourceScanResult
+    result: ComparedResource
     retained_paths: list[PropertyPath]
 
 
@@ -195,6 +195,10 @@ class OpenFindingChecker:
             derived_keys=self._derived_keys,
         )
 
+    def list_earlier(self, result: ComparedResource) -> Sequence[TrackedFinding]:
+        """List a resource's open and suppressed findings, also those from under another logical id."""
+        return self._findings.get(result.record.logical_id, ())
+
     def list_open(self, logical_id: str) -> list[OpenFinding]:
         """List the findings of a resource whose live values must not become expected after a stack update."""
         found = []
@@ -210,19 +214,19 @@ class OpenFindingChecker:
                 )
         return found
 
-    def list_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
+    def list_open_paths(self, result: ComparedResource) -> list[PropertyPath]:
         """List the paths of a resource's open findings, whose live values must not become expected."""
         findings = self.list_open(result.record.logical_id)
         return [
             path for item in findings for path in list_property_paths(result.record.resource_type, item.path)
         ]
 
-    def has_finding(self, result: ResourceScanResult, path: PropertyPath) -> bool:
+    def has_finding(self, result: ComparedResource, path: PropertyPath) -> bool:
         """Return whether an earlier scan reported a value or child of a resource at a path."""
-        findings = self._findings.get(result.record.logical_id, ())
+        findings = self.list_earlier(result)
         return overlaps(path, [parse_path(finding.path) for finding in findings if finding.path])
 
-    def list_still_open_paths(self, result: ResourceScanResult) -> list[PropertyPath]:
+    def list_still_open_paths(self, result: ComparedResource) -> list[PropertyPath]:
         """List the paths of a resource's findings whose edit may still be live.
 
         A finding is left out if its value was restored, removed, or overwritten by a stack update, if it is
@@ -231,7 +235,7 @@ class OpenFindingChecker:
         """
         paths = []
         index = EntryIndex(result.record.resource_type)
-        for finding in self._findings.get(result.record.logical_id, ()):
+        for finding in self.list_earlier(result):
             # An addition is no part of the values that a snapshot has.
             if finding.path and finding.is_confirmed and finding.kind is not Kind.ADDITION:
                 live = check_live_value(result, finding, self._hasher, index)
@@ -239,21 +243,20 @@ class OpenFindingChecker:
                     paths.append(live.path)
         return paths
 
-    def check(self, result: ResourceScanResult) -> CheckedResource:
+    def check(self, result: ComparedResource) -> CheckedResource:
         """Check a resource's earlier findings, and return its updated result.
 
         Proofs are recorded in `ends`. A finding that stays open although the comparison no longer reports
         it is added as a difference. Each unsuppressed difference gets the hashes (`evidence`) by which the
         next scan can tell whether it was fixed.
         """
-        findings = self._findings.get(result.record.logical_id, ())
-        result = replace(result, earlier_findings=findings)
+        findings = self.list_earlier(result)
         if result.copies:
             return self._check_policy_copies(result, findings)
         return self._check_findings(result, findings)
 
     def _check_policy_copies(
-        self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
+        self, result: ComparedResource, findings: Sequence[TrackedFinding]
     ) -> CheckedResource:
         """Check the earlier findings of an inline policy separately for each role, user or group that has it.
 
@@ -276,7 +279,7 @@ class OpenFindingChecker:
         return CheckedResource(replace(result, differences=tuple(differences)), retained_paths)
 
     def _check_findings(
-        self, result: ResourceScanResult, findings: Sequence[TrackedFinding]
+        self, result: ComparedResource, findings: Sequence[TrackedFinding]
     ) -> CheckedResource:
         result = self._evidence.omit_unread_additions(result, findings).combine_members()
         reported = self._evidence.add_to_reported(result, findings)
@@ -289,7 +292,7 @@ class OpenFindingChecker:
         checked = replace(result, differences=(*separate_members(reported), *retained))
         return CheckedResource(checked, [item.path for item in retained])
 
-    def _decide_all(self, result: ResourceScanResult, findings: Sequence[TrackedFinding]) -> list[Difference]:
+    def _decide_all(self, result: ComparedResource, findings: Sequence[TrackedFinding]) -> list[Difference]:
         """Record in `ends` the proofs for a resource's earlier findings.
 
         Returns a difference for each finding that stays open although the comparison no longer reports it. A

@@ -24,7 +24,7 @@ from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.storage.document import DeployStamp
 from driftwarden.scan.snapshots.values.deploy_snapshots import build_stamp
@@ -48,7 +48,7 @@ class ExpectationBuilder:
         self._hashers: dict[str, tuple[DeclarationHasher, DeclarationHasher]] = {}
         self._expectations: dict[Expectation, Expectation] = {}
 
-    def build(self, result: ResourceScanResult, path: PropertyPath) -> Expectation:
+    def build(self, result: ComparedResource, path: PropertyPath) -> Expectation:
         """Return the hashes of all that determines the expected value at a redacted path.
 
         The path is empty for a deleted resource.

@@ -16,12 +16,12 @@ from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.value_hashes import hash_shown_value
 from driftwarden.scan.resource.additions import Addition
 from driftwarden.scan.resource.hashing import SecretHasher
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.open_findings.live_values import hash_live_value
 from driftwarden.secrets.text.references import MASK
 
 
-def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: SecretHasher) -> str:
+def hash_lasting_fields(result: ComparedResource, addition: Addition, hasher: SecretHasher) -> str:
     """Hash the fields that identify an unmanaged child both before and after someone confirms it.
 
     For example, an SNS subscription gets a new path when its recipient confirms it, but keeps its endpoint.
@@ -42,7 +42,7 @@ def hash_lasting_fields(result: ResourceScanResult, addition: Addition, hasher: 
 
 
 def find_moved_findings(
-    result: ResourceScanResult, findings: Sequence[TrackedFinding], hasher: SecretHasher
+    result: ComparedResource, findings: Sequence[TrackedFinding], hasher: SecretHasher
 ) -> dict[PropertyPath, TrackedFinding]:
     """Return the findings of unconfirmed children whose path has changed since, by their new path.
 

@@ -18,7 +18,7 @@ from typing import Any
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PublishError, StateError
 from driftwarden.core.stacks import StackId
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.resource.secret_holders import list_relatives
 from driftwarden.scan.resource.unread_secrets import mark_as_known, mask_possible_secrets
@@ -117,7 +117,7 @@ class SecretHashes:
             key = decrypt_key(self._clients, stack, snapshot.encrypted_key)
             self._redactor.add_hashes(HashMatcher(key, snapshot.secrets))
 
-    def mask_unchecked(self, results: Sequence[ResourceScanResult]) -> None:
+    def mask_unchecked(self, results: Sequence[ReconciledResource]) -> None:
         """If hashes or their key were unavailable, mask each differing text that could hold a secret."""
         if not self._has_unchecked_secrets:
             return
@@ -129,7 +129,7 @@ class SecretHashes:
     def update(
         self,
         stored: Sequence[str],
-        results: Sequence[ResourceScanResult],
+        results: Sequence[ComparedResource],
         get_key: Callable[[], bytes | None],
     ) -> tuple[str, ...]:
         """Return the secret hashes to store: those of this scan's secrets, and the `stored` hashes.
@@ -144,7 +144,7 @@ class SecretHashes:
         return entries[:MAX_SECRET_HASHES]
 
     def _hash_current_secrets(
-        self, results: Sequence[ResourceScanResult], get_key: Callable[[], bytes | None]
+        self, results: Sequence[ComparedResource], get_key: Callable[[], bytes | None]
     ) -> list[str]:
         """Hash the secrets of this scan. `get_key` can call KMS, so it runs only if there is a secret."""
         parts: set[str] = set()

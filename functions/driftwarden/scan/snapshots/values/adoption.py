@@ -22,7 +22,7 @@ from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.resources.spec.watched import CREATION_MARKER
 from driftwarden.scan.resource.hashing import ValueEncoder, to_display_value
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot
 from driftwarden.scan.snapshots.values.undeclared_comparison import UndeclaredComparison
@@ -40,7 +40,7 @@ class AdoptionFilter:
         open_paths: The paths of the resource's open findings.
     """
 
-    result: ResourceScanResult
+    result: ComparedResource
     encoder: ValueEncoder
     context: ComparisonContext
     origins: OriginFinder

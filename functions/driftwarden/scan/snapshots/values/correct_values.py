@@ -22,7 +22,7 @@ from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
 from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
 _CHILD_PATH: Final = ("Child",)
@@ -33,7 +33,7 @@ NONE_CORRECT: Final = ""
 
 
 def hash_correct_values(
-    result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
+    result: ComparedResource, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
     """Hash a resource's properties, list elements and children that have no drift, for the snapshot.
 
@@ -44,7 +44,7 @@ def hash_correct_values(
     return _hash_properties(result, encoder) | _hash_attachments(result, encoder, stack)
 
 
-def _hash_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[str, str]:
+def _hash_properties(result: ComparedResource, encoder: ValueEncoder) -> dict[str, str]:
     """Hash each property and each list element that was compared and has no drift.
 
     A difference with a `parent` concerns one element, so the other elements of its list are still correct.
@@ -77,7 +77,7 @@ def _hash_properties(result: ResourceScanResult, encoder: ValueEncoder) -> dict[
 
 
 def _hash_attachments(
-    result: ResourceScanResult, encoder: ValueEncoder, stack: SiblingLookup
+    result: ComparedResource, encoder: ValueEncoder, stack: SiblingLookup
 ) -> dict[str, str]:
     attached: dict[str, list[Any]] = defaultdict(list)
     if result.children:
@@ -120,7 +120,7 @@ def build_attachments_key(name: str) -> str:
     return hash_value([name])
 
 
-def get_nonempty_values(result: ResourceScanResult) -> dict[str, Any]:
+def get_nonempty_values(result: ComparedResource) -> dict[str, Any]:
     """Return the live properties that are set, and the hash of a function's code."""
     values = {**(result.live or {}), CODE_HASH: result.code_hash}
     return {name: value for name, value in values.items() if not is_deeply_empty(value)}

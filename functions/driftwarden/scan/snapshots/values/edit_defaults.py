@@ -22,7 +22,7 @@ from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.storage.document import DeploySnapshot, EditDefault, ResourceSnapshot
 from driftwarden.scan.snapshots.values.undeclared_values import (
     is_declared,
@@ -40,7 +40,7 @@ class EditDefaultTracker:
     disappears when she switches back. `result` must already include the changes since the snapshot.
     """
 
-    result: ResourceScanResult
+    result: ComparedResource
     encoder: ValueEncoder
 
     def drop_undone(self, snapshot: ResourceSnapshot, deploy: DeploySnapshot) -> ResourceSnapshot | None:

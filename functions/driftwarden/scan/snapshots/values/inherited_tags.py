@@ -12,12 +12,12 @@ from collections.abc import Mapping
 from driftwarden.core.model import ResourceState
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.inherited_tags import TAGS, add_inherited_tags, get_tags, select_undeclared
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.storage.document import ResourceSnapshot
 
 
 def follow_inherited_tags(
-    snapshot: ResourceSnapshot, record: ResourceState, result: ResourceScanResult, encoder: ValueEncoder
+    snapshot: ResourceSnapshot, record: ResourceState, result: ComparedResource, encoder: ValueEncoder
 ) -> tuple[ResourceSnapshot, ResourceState]:
     """Return the snapshot with the inherited tags that the resource has had, and the record to compare.
 

@@ -27,7 +27,7 @@ from driftwarden.properties.rules.explain import PathDecision, Verdict
 from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.registry import list_watched_names
 from driftwarden.scan.resource.hashing import ValueEncoder
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.values.undeclared_merge import UndeclaredMerger
@@ -59,7 +59,7 @@ class UndeclaredComparison:
         self,
         undeclared_values: Properties,
         record: ResourceState,
-        result: ResourceScanResult,
+        result: ComparedResource,
         encoder: ValueEncoder,
         context: ComparisonContext,
         *,
@@ -217,7 +217,7 @@ class UndeclaredComparison:
 
 def is_filled_in(
     changes: Sequence[Difference],
-    result: ResourceScanResult,
+    result: ComparedResource,
     origins: OriginFinder,
     open_paths: Sequence[PropertyPath],
 ) -> bool:

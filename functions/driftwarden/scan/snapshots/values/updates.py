@@ -18,7 +18,7 @@ from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.resources.registry import get_read_formats, select_reader
 from driftwarden.scan.resource.code import CODE_HASH
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.origin import Origin
 from driftwarden.scan.snapshots.storage.document import (
     DeploySnapshot,
@@ -70,7 +70,7 @@ def follow_replacement(new: ResourceSnapshot, replaced: ResourceSnapshot) -> Res
 
 
 def record_origins(
-    snapshot: ResourceSnapshot, found: Mapping[PropertyPath, Origin], result: ResourceScanResult, now: str
+    snapshot: ResourceSnapshot, found: Mapping[PropertyPath, Origin], result: ComparedResource, now: str
 ) -> ResourceSnapshot:
     """Store why this scan attributed each changed value to a stack update or to an edit, for `explain`.
 

@@ -15,7 +15,7 @@ from driftwarden.read.access import ReadAccess
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.step import ResolvedStep
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 from driftwarden.scan.settings import ScanSettings
 from driftwarden.scan.stack import rescan_resource
@@ -38,7 +38,7 @@ def function(responses: StubResponses) -> StubResponses:
 
 def scan_function(
     properties: dict[str, Any], *, observed: bool, kind: str = "Function"
-) -> tuple[ResourceScanResult, ResourceScanner]:
+) -> tuple[ComparedResource, ResourceScanner]:
     record = ResourceState(
         logical_id="Fn",
         resource_type=f"AWS::Lambda::{kind}",

@@ -233,8 +233,8 @@ class TestDeletions:
     )
     def test_outcome_follows_the_signal(self, fields: Any, outcome: Outcome) -> None:
         scan = fail({}, None, **fields)
-        result = exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result)
-        assert (result.resource.outcome, result.has_uncertain_values) == (outcome, not fields)
+        result, _, uncertain = exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result)
+        assert (result.resource.outcome, bool(uncertain)) == (outcome, not fields)
 
 
 def create_filter(scan: Scan, earlier: FailureSnapshot | None = None, **fields: Any) -> FailureFilter:
@@ -268,31 +268,34 @@ class TestFilter:
         self, versions: Any, differences: int, verdicts: list[str], *, is_uncertain: bool
     ) -> None:
         scan = fail({TIMEOUT: 60}, {TIMEOUT: 45}, *versions)
-        result = exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result)
-        assert (len(result.differences), result.has_uncertain_values) == (differences, is_uncertain)
-        assert ([item.verdict.name for item in result.origins], result.live) == (verdicts, {TIMEOUT: 45})
+        result, origins, uncertain = exclude_failure_effects(
+            scan.scanner, LiveLookups(scan.scanner), scan.result
+        )
+        assert (len(result.differences), bool(uncertain)) == (differences, is_uncertain)
+        assert ([item.verdict.name for item in origins], result.live) == (verdicts, {TIMEOUT: 45})
         assert (result.resource.outcome, result.resource.cause) == (scan.result.resource.outcome, None)
 
     def test_explained_value_leaves_the_outcome_of_an_incomplete_read(self) -> None:
         scan = fail({TIMEOUT: 60}, {TIMEOUT: 45}, {TIMEOUT: 45}).change_resource(outcome=Outcome.NOT_COMPARED)
-        assert create_filter(scan).apply().resource.outcome is Outcome.NOT_COMPARED
+        assert create_filter(scan).apply().result.resource.outcome is Outcome.NOT_COMPARED
 
-    def test_result_is_filtered_only_once_and_only_after_a_failure(self) -> None:
-        for scan in (fail({}, {}).change(is_failure_checked=True), Scan({}, {})):
-            assert (
-                exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result) is scan.result
-            )
+    def test_result_is_filtered_only_after_a_failure(self) -> None:
+        scan = Scan({}, {})
+        assert (
+            exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result).result
+            is scan.result
+        )
 
     @pytest.mark.parametrize("fields", [{"suppression": BY_RULE}, {"is_unverified": True}])
     def test_difference_that_another_step_decided_stays(self, fields: Any) -> None:
         scan = fail({TIMEOUT: 60}, {TIMEOUT: 45}).report(Difference(path=(TIMEOUT,), live=45, **fields))
-        assert create_filter(scan).apply().differences == scan.result.differences
+        assert create_filter(scan).apply().result.differences == scan.result.differences
 
     @pytest.mark.parametrize(("unsettled", "paths"), [(TIMEOUT, ((TIMEOUT,),)), (DELAY, ())])
     def test_cdkd_keeps_its_uncertain_differences(self, unsettled: str, paths: Any) -> None:
         scan = Scan(make_record(QUEUE, {TIMEOUT: 60}, unsettled=(unsettled,)), {TIMEOUT: 45})
-        result = exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result)
-        assert (result.unsettled_paths, result.differences) == (paths, scan.result.differences)
+        result, _, uncertain = exclude_failure_effects(scan.scanner, LiveLookups(scan.scanner), scan.result)
+        assert (uncertain, result.differences) == (paths, scan.result.differences)
 
     def test_later_change_is_explained_as_an_edit(self) -> None:
         earlier = record(fail({TIMEOUT: 60}, {TIMEOUT: 45}))
@@ -302,7 +305,7 @@ class TestFilter:
     def test_snapshot_of_a_replaced_resource_is_no_signal(self) -> None:
         other = Scan(make_record(QUEUE, {TIMEOUT: 50}, physical_id="old"), {TIMEOUT: 50}).build_snapshot()
         fields: Any = {"deployment": other.deployment, "correct_values": other.correct_values}
-        assert create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply().has_uncertain_values
+        assert create_filter(fail({TIMEOUT: 60}, {TIMEOUT: 45}), **fields).apply().uncertain_paths
 
 
 class TestRecords:

@@ -30,8 +30,8 @@ REDECLARED = replace(ACCEPTED, is_redeclared=True)
 def test_acceptance_is_in_force_until_it_ends(
     acceptance: Acceptance, ended: str, *, is_in_force: bool
 ) -> None:
-    scan = Scan({}, {}, acceptances={"It": (acceptance,)}).change(ended_acceptances=frozenset({ended}))
-    assert bool(list_acceptances(scan.scanner.state, scan.result)) is is_in_force
+    scan = Scan({}, {}, acceptances={"It": (acceptance,)})
+    assert bool(list_acceptances(scan.scanner.state, scan.record, [ended])) is is_in_force
 
 
 @pytest.mark.parametrize(

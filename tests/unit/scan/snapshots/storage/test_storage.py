@@ -18,7 +18,7 @@ from driftwarden.core.stacks import StackId
 from driftwarden.core.versioned import InvalidObjectError
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.resource.result import ResourceScanResult
+from driftwarden.scan.resource.result import ReconciledResource
 from driftwarden.scan.snapshots.reader import SnapshotReader
 from driftwarden.scan.snapshots.storage.bucket_objects import SnapshotObjects
 from driftwarden.scan.snapshots.storage.document import StackSnapshot
@@ -199,7 +199,7 @@ class TestSecretHashes:
 
 def run_store(
     bucket: MemoryBucket, scan: Scan, *findings: Any, has_history: bool = True, **options: bool
-) -> tuple[ResourceScanResult, StackReport]:
+) -> tuple[ReconciledResource, StackReport]:
     history = FindingHistory.from_ref(SHOP) if has_history else None
     memory = load_memory(bucket, STACK, history, key_clients=connect_kms(), kms_key=None)
     reconciled = replace(memory, findings=findings).compare(scan.scanner, [scan.result])
@@ -289,13 +289,17 @@ class TestStore:
         result, report = run_store(
             fill_bucket(WITH_SECRET.model_copy(update={"resources": resources})), scan, *findings
         )
-        assert (result.ended_acceptances, report.snapshot_reset, report.snapshot_id) == (ended, True, "")
+        assert (result.memory.ended_acceptances, report.snapshot_reset, report.snapshot_id) == (
+            ended,
+            True,
+            "",
+        )
 
 
 class TestReader:
     SNAPSHOT = EMPTY.model_copy(update={"resources": {"It": Scan({}, {"Setting": 1}).build_snapshot()}})
 
-    def read(self, bucket: MemoryBucket, **options: Any) -> tuple[ResourceScanResult, str]:
+    def read(self, bucket: MemoryBucket, **options: Any) -> tuple[ReconciledResource, str]:
         warnings: list[str] = []
         scan = Scan({}, {"Setting": 2})
         reader = SnapshotReader(
@@ -336,7 +340,7 @@ class TestReader:
 
     def test_newer_snapshot_blocks_removals(self) -> None:
         newer = json.dumps(json.loads(EMPTY.to_json_bytes()) | {"schemaVersion": 99}).encode()
-        assert self.read(fill_bucket(newer, EMPTY))[0].removal_blocker
+        assert self.read(fill_bucket(newer, EMPTY))[0].memory.removal_blocker
 
     def test_corrupt_history_is_named(self) -> None:
         bucket = fill_bucket(EMPTY)

@@ -11,8 +11,9 @@ import pytest
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap, Kind
 from driftwarden.core.model import UNKNOWN
+from driftwarden.scan.resource.result import ReconciledResource
 from driftwarden.scan.snapshots.deploys.outdated_values import (
-    mark_outdated_values,
+    list_outdated_paths,
     omit_outdated_values,
     was_correct,
 )
@@ -149,25 +150,24 @@ class TestRunningDeploys:
         scan = Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: declared}, **fields), {TIMEOUT: 45}).report(
             Difference(path=(TIMEOUT,))
         )
-        assert (
-            bool(mark_outdated_values(scan.result, stored, scan.scanner.state, scan.origins).outdated_paths)
-            is is_outdated
-        )
+        assert bool(list_outdated_paths(scan.result, stored, scan.scanner.state, scan.origins)) is is_outdated
 
     def test_suppressed_value_is_not_outdated(self) -> None:
         scan = Scan({TIMEOUT: REFERENCE}, {TIMEOUT: 45}).report(
             Difference(path=(TIMEOUT,), suppression=BY_RULE)
         )
-        assert not mark_outdated_values(
-            scan.result, self.BEFORE, scan.scanner.state, scan.origins
-        ).outdated_paths
+        assert not list_outdated_paths(scan.result, self.BEFORE, scan.scanner.state, scan.origins)
 
     @pytest.mark.parametrize(
         "other", [Difference(path=("DelaySeconds",)), Difference(path=(TIMEOUT,), suppression=BY_RULE)]
     )
     def test_result_has_a_gap_in_its_place(self, other: Difference) -> None:
         differences = (Difference(path=(TIMEOUT,)), other)
-        result = replace(Scan({}, {}).result, differences=differences, outdated_paths=((TIMEOUT,),))
+        result = replace(
+            ReconciledResource.from_compared(Scan({}, {}).result),
+            differences=differences,
+            outdated_paths=((TIMEOUT,),),
+        )
         result = omit_outdated_values(result)
         assert result.differences == (other,)
         assert [gap.path for gap in result.resource.gaps] == [(TIMEOUT,)]
