@@ -1,6 +1,10 @@
 """The stored result of comparing a function's code with its template."""
 
+from typing import Final
+
 from driftwarden.core.json_model import LenientModel
+
+CODE_HASH: Final = "CodeSha256"
 
 
 class CodeCheck(LenientModel):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import TypeVar
 
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
@@ -19,30 +20,33 @@ from driftwarden.predeploy.report import DeployVerdict, ExplainedVerdict
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.properties.rules.properties import get_record_context
 from driftwarden.resources.spec.sdk_calls import list_sdk_calls
+from driftwarden.scan.resource.comparison import collect_secrets
 from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ComparedResource, EvaluatedDifference, EvaluatedResource
-from driftwarden.scan.resource.scanner import ResourceScanner
+from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 
+ScopeT = TypeVar("ScopeT", bound=StackScope)
 
-def report_operation(scanner: ResourceScanner) -> ResourceScanner:
-    """Return a scanner whose comparisons do not expect the changes of normal operation."""
-    return replace(scanner, context=replace(scanner.context, reports_operation=True))
+
+def report_operation(scope: ScopeT) -> ScopeT:
+    """Return a scope whose comparisons do not expect the changes of normal operation."""
+    return replace(scope, context=replace(scope.context, reports_operation=True))
 
 
 def iter_operation_results(scan: StackScanDetails) -> Iterator[EvaluatedResource]:
     """Yield a result for each resource that normal operation has changed, with only those differences."""
-    scanner = scan.scanner
-    rater = DifferenceRater(scanner)
-    has_sdk_calls = any(list_sdk_calls(scanner.context))
+    scope = scan.scanner
+    rater = DifferenceRater(scope)
+    has_sdk_calls = any(list_sdk_calls(scope.context))
     for scanned in scan.results:
         rules = get_record_context(scanned.record).rules
         if scanned.compared.live is None or not (has_sdk_calls or rules.controlled_by or rules.autoscaled_by):
             continue
-        compared = _compare_with_template(scanner, scanned)
+        compared = _compare_with_template(scope, scanned)
         pairs = []
         for item in compared.differences:
             rated = replace(item, severity=rater.rate(compared, item), printed_path=compared.mask_path(item))
@@ -51,20 +55,20 @@ def iter_operation_results(scan: StackScanDetails) -> Iterator[EvaluatedResource
             yield replace(scanned, compared=compared, pairs=tuple(pairs))
 
 
-def _compare_with_template(scanner: ResourceScanner, scanned: EvaluatedResource) -> ComparedResource:
+def _compare_with_template(scope: StackScope, scanned: EvaluatedResource) -> ComparedResource:
     """Keep the differences that only a controller explains. A deploy sends the template, not a capture."""
     live = scanned.compared.live or {}
     record = replace(scanned.record, cdkd_capture=None, template_paths=())
-    baseline = resolve_baseline(record, scanner.state, scanner.resolver, live=live)
-    edits = (*scanned.differences, *find_differences(record, baseline.values, live, scanner.context))
+    baseline = resolve_baseline(record, scope.state, scope.resolver, live=live)
+    edits = (*scanned.differences, *find_differences(record, baseline.values, live, scope.context))
     edited_paths = [item.path for item in edits]
 
     differences = []
-    for item in find_differences(record, baseline.values, live, report_operation(scanner).context):
+    for item in find_differences(record, baseline.values, live, report_operation(scope).context):
         if not overlaps(item.path, edited_paths) and _is_written_by_deploy(record, item):
             differences.append(replace(item, expected_from=ExpectedFrom.TEMPLATE))
     baseline = mask_moved_secrets(baseline, record.resource_type, live)
-    mask = merge_masks(baseline.mask, scanner.collect_secrets(record, baseline, live).version_mask)
+    mask = merge_masks(baseline.mask, collect_secrets(scope, record, baseline, live).version_mask)
     return replace(
         scanned.compared,
         record=record,

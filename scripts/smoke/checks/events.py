@@ -13,11 +13,11 @@ from driftwarden.cloudtrail.attribution.events import get_resource_names, parse_
 from driftwarden.cloudtrail.attribution.operations import is_invoked_by
 from driftwarden.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.core.code_check import CODE_HASH
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.history import FindingHistory
-from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.cloudformation.api import Item

@@ -81,7 +81,7 @@ def test_gap_that_an_upgrade_finds_is_no_loss(stack: EditedStack, monkeypatch: p
     monkeypatch.setattr("driftwarden.findings.health.coverage.__version__", "next")
     gap = Gap(path=("VisibilityTimeout",), reason="this release cannot compare it")
     monkeypatch.setattr(
-        "driftwarden.scan.resource.scanner.find_gaps",
+        "driftwarden.scan.resource.comparison.find_gaps",
         lambda record, *_: [gap] * (record.logical_id == "Queue"),
     )
     assert not stack.scan(only="Role") + stack.scan() + stack.scan()

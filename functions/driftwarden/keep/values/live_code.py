@@ -12,11 +12,12 @@ from zipfile import BadZipFile, ZipFile
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
+from driftwarden.core.code_check import CODE_HASH
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import get_value
 from driftwarden.read.code import download_package
-from driftwarden.scan.resource.code import CODE_HASH, verify_code
+from driftwarden.scan.resource.code import verify_code
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner
 

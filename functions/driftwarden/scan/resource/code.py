@@ -26,7 +26,7 @@ from driftwarden.aws.errors import find_fault
 from driftwarden.aws.failures import log_failure
 from driftwarden.compare.coverage import WRITE_ONLY_REASON
 from driftwarden.core.advice import join_reasons
-from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.code_check import CODE_HASH, CodeCheck
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import ExpectedFrom, Gap
@@ -42,7 +42,6 @@ from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scanner import ResourceScanner, get_deploy_time
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 
-CODE_HASH: Final = "CodeSha256"
 _SKIPPED_REASON: Final = (
     "CloudFormation adds a file of this name to the package, so later changes to that file are noticed "
     "only with the snapshot of a scheduled scan"

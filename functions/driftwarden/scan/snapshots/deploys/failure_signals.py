@@ -14,13 +14,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cached_property
 
+from driftwarden.core.code_check import CODE_HASH
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import ExpectedFrom, Kind
 from driftwarden.core.model import ABSENT, FailedOperation, PropertyPath, RecordedVersion
 from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.properties.rules.elements import get_element, get_property
-from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.deploys.outdated_values import find_leftover_signal, has_correct_hash

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from driftwarden.core.code_check import CODE_HASH
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import PropertyPath, ResourceState
 from driftwarden.properties.canonical.document import try_parse_json
@@ -20,7 +21,6 @@ from driftwarden.properties.rules.blocks import is_deeply_empty
 from driftwarden.properties.rules.elements import has_elements
 from driftwarden.properties.rules.properties import get_root_context
 from driftwarden.resources.spec.siblings import MatchByField, SiblingLookup, list_or_empty
-from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.hashing import ValueEncoder
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.secrets.output.declaration_hashes import hash_value

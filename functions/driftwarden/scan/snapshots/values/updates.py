@@ -12,12 +12,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from driftwarden.compare.declared.stack_tags import add_stack_tags, list_live_stack_tags
-from driftwarden.core.code_check import CodeCheck
+from driftwarden.core.code_check import CODE_HASH, CodeCheck
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.resources.registry import get_read_formats, select_reader
-from driftwarden.scan.resource.code import CODE_HASH
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.snapshots.origin import Origin
 from driftwarden.scan.snapshots.storage.document import (
