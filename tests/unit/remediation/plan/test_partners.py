@@ -30,6 +30,7 @@ from driftwarden.remediation.plan.partners import (
     guard_separate_put_backs,
 )
 from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.scan.resource.result import EvaluatedDifference
 from driftwarden.scan.stack import StackScanDetails
 from tests.support.notifications.builders import EARLIER, NOW, make_finding, make_history
 from tests.support.reverts.offline import plan_findings, scan
@@ -241,9 +242,11 @@ def test_suppressed_partner_stays_with_a_warning(kind: SuppressionKind, reason: 
 def test_safeguard_is_judged_before_the_partner_is_selected() -> None:
     details = scan_widened_rule()
     (result,) = details.results
-    guarded = tuple(replace(item, trusted_roles=("Release",)) for item in result.differences)
+    guarded = tuple(
+        EvaluatedDifference(replace(item, trusted_roles=("Release",)), f) for item, f in result.pairs
+    )
     (exclusion,) = list_exclusions(
-        complete(replace(details, results=(replace(result, differences=guarded),)), EVERYONE)
+        complete(replace(details, results=(replace(result, pairs=guarded),)), EVERYONE)
     )
     assert "an ignore rule allows an automated role to change this property" in exclusion
 

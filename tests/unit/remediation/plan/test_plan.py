@@ -309,9 +309,8 @@ def test_a_refused_reference_makes_the_resource_unresolvable() -> None:
     baseline = resolve_baseline(record, scanner.state, scanner.resolver)
     baseline = replace(baseline, cause=NotComparedCause.REFUSED, reason="no permission")
     result = rescan_offline(scanner, record, {"DelaySeconds": 2}, ScanSettings(strict=False))
-    planned = expect_refusal(
-        plan_resource(replace(result, resolved_baseline=baseline), scanner, ScanSettings(strict=False))
-    )
+    result = replace(result, compared=replace(result.compared, resolved_baseline=baseline))
+    planned = expect_refusal(plan_resource(result, scanner, ScanSettings(strict=False)))
     assert (planned.kind, planned.reason) == (RefusalKind.UNRESOLVABLE, "no permission")
 
 

@@ -236,7 +236,7 @@ def test_dependent_field_is_verified(factors: list[str], remaining: list[tuple[s
     record = make_record("Cognito::UserPool", {"MfaConfiguration": "OFF"})
     live = {"MfaConfiguration": "OPTIONAL", "EnabledMfas": ["SOFTWARE_TOKEN_MFA"]}
     scanner = make_scanner(record, (), "report")
-    baseline = rescan_offline(scanner, record, live, ScanSettings(strict=False)).resolved_baseline
+    baseline = rescan_offline(scanner, record, live, ScanSettings(strict=False)).compared.resolved_baseline
     assert baseline
     desired = DesiredProperties(values={**live, **record.properties}, drifted=frozenset(record.properties))
     complete = add_dependents(record.resource_type, desired, live)
