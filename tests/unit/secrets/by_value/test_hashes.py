@@ -53,7 +53,7 @@ def test_oldest_hashes_are_dropped_at_the_limit() -> None:
     scanner.resolver.redactor.add(SECRET)
     results = [
         replace(
-            rescan_offline(scanner, record, {}, ScanSettings(strict=False)),
+            rescan_offline(scanner, record, {}, ScanSettings(strict=False)).compared,
             secret_values=(SECRET, "password"),
         )
     ]
