@@ -90,6 +90,7 @@ class LiveValueChecker:
         self._scanner = scanner
         self._deletions = deletions
         self._missing_child_cache: dict[ChildCollection, bool] = {}
+        self._deleted_target_cache: dict[str | int, bool] = {}
 
     def iter_safeguards(self, difference: Difference) -> Iterator[Safeguard]:
         """Yield each reason to keep a difference's live value, most important first.
@@ -248,11 +249,17 @@ class LiveValueChecker:
         related = {name}
         if name in shared or difference.kind is Kind.ADDITION:
             related.update(shared)
-        return any(
-            self._deletions.find_refusal(record, other)
-            for other in self._result.differences
-            if other.path[0] in related and other.revertible
-        )
+        return any(map(self._refers_to_deleted, sorted(related, key=str)))
+
+    def _refers_to_deleted(self, name: str | int) -> bool:
+        """Return whether a revertible expected value of a property refers to a deleted resource."""
+        if name not in self._deleted_target_cache:
+            self._deleted_target_cache[name] = any(
+                self._deletions.find_refusal(self._result.record, other)
+                for other in self._result.differences
+                if other.path[0] == name and other.revertible
+            )
+        return self._deleted_target_cache[name]
 
     def _check_managed_policy(self, arn: str) -> Iterator[Safeguard]:
         try:

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
+from functools import cache
 from typing import Any
 
 from driftwarden.compare.split import find_differences
@@ -185,34 +186,40 @@ class UndeclaredComparison:
         if self._expected != self._stored:
             values = self._encoder.encode_again(self._expected, self._stored)
 
+        get_kept = cache(self._get_kept_value)  # The edited elements of a list share one path.
         for item in self._result.differences:
             # A child or another stack's element is never compared with the snapshot.
             is_foreign_element = item.parent is not None and item.is_expected and item.expected is ABSENT
             if item.kind is not Kind.ADDITION and not is_foreign_element:
-                values = self._exclude_reported(values, item)
+                values = self._exclude_reported(values, item, get_kept)
         captured_by_cdkd = {
             name: value for name, value in self._undeclared_values.items() if name not in self._stored
         }
         return captured_by_cdkd | values
 
-    def _exclude_reported(self, values: dict[str, Any], item: Difference) -> Any:
-        """Return the values for the next snapshot, such that a reported edit does not become expected.
-
-        The path keeps its stored value. If that already is the edited value, as in a first scan, it is
-        replaced with a mask, which matches anything. Otherwise undoing the edit would be a new finding.
-        """
+    def _exclude_reported(
+        self, values: dict[str, Any], item: Difference, get_kept: Callable[[PropertyPath], Any]
+    ) -> Any:
+        """Return the values for the next snapshot, such that a reported edit does not become expected."""
         path: PropertyPath = self._result.mask_path(item.parent or item)
         while len(path) > 1 and not isinstance(get_value(values, path[:-1]), Mapping):
             path = path[:-1]
         if not path or not is_outside_capture(self._record, path):
             return values
+        return replace_value(values, path, get_kept(path))
 
+    def _get_kept_value(self, path: PropertyPath) -> Any:
+        """Return the stored value at the path of an edit.
+
+        If that already is the edited value, as in a first scan, it is replaced with a mask, which matches
+        anything. Otherwise undoing the edit would be a new finding.
+        """
         stored = get_value(self._stored, path)
         current = get_value(self._current, path)
         is_read = current is not ABSENT or get_value(self._record.properties, path) is not ABSENT
         if is_read and self._encoder.restore(stored, current) == current:
-            return replace_value(values, path, MASK)
-        return replace_value(values, path, stored)
+            return MASK
+        return stored
 
 
 def is_filled_in(
