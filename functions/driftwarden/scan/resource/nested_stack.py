@@ -91,6 +91,7 @@ def _is_comparable(record: ResourceState, name: str, declared: Any, live: str) -
     A dynamic reference or another stack's output can have changed since the parent passed it.
     """
     uncertain = [*record.no_echo_leaves, *(value.path for value in record.unknown_values)]
+    uncertain += (leaf for version in record.secret_versions for leaf in version.no_echo_leaves)
     if record.current_outputs:
         uncertain += record.current_outputs.paths
     if declared in (ABSENT, None) or live == CLOUDFORMATION_MASK or overlaps((_PARAMETERS, name), uncertain):

@@ -13,11 +13,18 @@ from driftwarden.aws.errors import find_fault
 from driftwarden.core.errors import StateError, StateNotFound, ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import map_leaves
+from driftwarden.properties.canonical.scalars import stringify_scalar
+from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.secrets.text.references import MASK
 from driftwarden.state.cloudformation.api import Item
 from driftwarden.state.cloudformation.catalog import StackCatalog
 from driftwarden.state.cloudformation.description import StackDescription
 from driftwarden.state.cloudformation.resources import StackResources
+from driftwarden.state.cloudformation.secret_versions import (
+    WrittenSecrets,
+    find_written_secrets,
+    list_written_parameters,
+)
 from driftwarden.state.template.inputs import ALL_PARAMETERS, Lookups, StackInputs
 from driftwarden.state.template.resolver import TemplateResolver
 from driftwarden.state.template.stack_outputs import OutputReference, StackOutput
@@ -52,6 +59,7 @@ class StackLoader(Lookups):
         self._contents = catalog.get_contents(stack)
         self._summaries, self._template = self._contents.load()
         self._has_made_lookup = False
+        self._has_unmasked_events = False
         self._output_stacks = output_stacks or OutputStackCache()
         self._secret_outputs: dict[str, bool] = {}
         self._children: dict[str, StackLoader | StateError] = {}
@@ -78,7 +86,42 @@ class StackLoader(Lookups):
         else:
             # A deploy is removing the nested stack, so the origin of its parameters is unknown.
             secrets = frozenset({ALL_PARAMETERS})
-        return StackLoader(self._catalog, child, secrets, self._output_stacks)
+        values = {
+            item["ParameterKey"]: item.get("ParameterValue") for item in child.item.get("Parameters", ())
+        }
+        written: set[str] = set()
+        if not self._stack.has_succeeded:
+            record = self.resources.resolve_record(logical_id)
+            written = list_written_parameters(self._find_written_secrets(record))
+            # The nested stack can still have the value of such a write, instead of the template's.
+            suspects = values.keys() if ALL_PARAMETERS in written else values.keys() & written
+            secrets |= {name for name in suspects if not self._is_declared(record, child, name, values[name])}
+        loader = StackLoader(self._catalog, child, secrets, self._output_stacks)
+        loader._has_unmasked_events = any(
+            values.get(name) != CLOUDFORMATION_MASK for name in secrets | written
+        )
+        return loader
+
+    def _is_declared(self, record: ResourceState, child: StackDescription, name: str, value: Any) -> bool:
+        """Return whether a nested stack's parameter has the value that one of the two templates gives it."""
+        default = self._catalog.get_contents(child).get_template().parameters.get(name, {}).get("Default")
+        declared = mapping_or_empty(record.properties.get("Parameters")).get(name, default)
+        return bool(stringify_scalar(declared) == value)
+
+    def add_secret_versions(self, record: ResourceState) -> ResourceState:
+        """Return a record with its `secret_versions`. Reads events unless the last operation succeeded."""
+        if self._stack.has_succeeded:
+            return record
+        name = record.logical_id
+        written = self._find_written_secrets(record)
+        loaders = (self.with_event_properties({name: properties}) for properties in written.versions)
+        versions = tuple(loader.resources.resolve_record(name) for loader in loaders)
+        return replace(record, secret_versions=versions, has_unknown_versions=not written.is_complete)
+
+    def _find_written_secrets(self, record: ResourceState) -> WrittenSecrets:
+        return find_written_secrets(
+            record, self._stack, self._contents, has_unmasked=self._has_unmasked_events
+        )
 
     def with_event_properties(self, properties: Mapping[str, Item]) -> StackLoader:
         """Return a loader whose template has the properties of some resources' events, by logical id."""
