@@ -48,6 +48,10 @@ class Worker:
         assert SECRET not in json.dumps(alerts) + str(self.account.objects)
         return [alert["text"] for alert in alerts if "[drift]" in alert["subject"]]
 
+    def list_states(self) -> list[str]:
+        histories = [body for key, body in self.account.objects.items() if key.startswith("findings/")]
+        return [finding["state"] for body in histories for finding in json.loads(body)["findings"]]
+
     def list_doubted_paths(self) -> list[str]:
         objects = self.account.objects
         reports = [json.loads(body) for key, body in objects.items() if key.startswith("reports/")]
@@ -111,8 +115,7 @@ def test_edit_of_a_rotated_value_that_is_still_undecided_alerts(worker: Worker) 
     assert len(worker.run(1, 1)) == 1
     worker.write("second", INTRUDER)
     worker.run(1)
-    (history,) = (body for key, body in worker.account.objects.items() if key.startswith("findings/"))
-    assert [finding["state"] for finding in json.loads(history)["findings"]] == ["resolved"]
+    assert worker.list_states() == ["resolved"]
 
 
 def test_rotation_is_quiet_without_cloudtrail(worker: Worker, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -196,6 +199,53 @@ def test_changing_the_value_again_does_not_postpone_the_alert(cdkd_worker: CdkdW
     assert cdkd_worker.run(1) == []
     cdkd_worker.write(SECRET, INTRUDER)
     assert len(cdkd_worker.run(1)) == 1
+
+
+@pytest.mark.parametrize("kind", [Worker, CdkdWorker])
+@pytest.mark.parametrize("hours_to_scan", [0.05, 1])
+def test_edit_that_is_undone_during_the_wait_alerts_and_closes(
+    monkeypatch: pytest.MonkeyPatch, kind: type[Worker], hours_to_scan: float
+) -> None:
+    worker = kind(monkeypatch)
+    worker.write(SECRET, INTRUDER)
+    worker.update()
+    assert worker.run(0.5) == []
+    worker.write("first", INTRUDER)
+    (alert,) = worker.run(hours_to_scan, 1, 1, 25)
+    assert "mallory" in alert
+    assert worker.list_states() == ["resolved"]
+
+
+def test_rotation_that_is_undone_during_the_wait_stays_open(worker: Worker) -> None:
+    worker.write(SECRET, CLOUDFORMATION)
+    worker.update()
+    assert worker.run(0.5) == []
+    worker.write("first", INTRUDER)
+    (alert,) = worker.run(1, 1, 25)
+    assert "mallory" in alert
+    assert worker.list_states() == ["persisting"]
+
+
+@pytest.mark.parametrize(("kind", "caller"), [(Worker, CLOUDFORMATION), (CdkdWorker, DEPLOYER)])
+def test_update_that_restores_the_value_during_the_wait_is_quiet(
+    monkeypatch: pytest.MonkeyPatch, kind: type[Worker], caller: dict[str, Any]
+) -> None:
+    worker = kind(monkeypatch)
+    for value in (SECRET, "first"):
+        worker.write(value, caller, CDKD)
+        worker.update()
+        assert worker.run(0.5) == []
+    assert worker.run(1, 25) == []
+
+
+def test_edit_that_is_replaced_during_the_wait_does_not_become_expected(worker: Worker) -> None:
+    worker.write(SECRET, INTRUDER)
+    worker.update()
+    assert worker.run(0.5) == []
+    for value, is_open in (("second", True), (SECRET, True), ("first", False)):
+        worker.write(value, INTRUDER)
+        worker.run(1)
+        assert (worker.list_states() != ["resolved"]) is is_open
 
 
 def test_failed_search_is_repeated(worker: Worker, monkeypatch: pytest.MonkeyPatch) -> None:

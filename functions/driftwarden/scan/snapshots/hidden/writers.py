@@ -61,7 +61,8 @@ class HiddenWriterSearch:
         since = format_optional_timestamp(self.history.get_read_time(resource.logical_id))
         if not since:
             return None
-        return UndecidedChange(since=since, seen_at=self.now, is_updated=is_updated)
+        saved_at = self.state.origin.last_modified or ""
+        return UndecidedChange(since=since, seen_at=self.now, is_updated=is_updated, saved_at=saved_at)
 
     def find(
         self, resource: ResourceState, path: PropertyPath, change: UndecidedChange, *, has_other_edit: bool
@@ -97,7 +98,7 @@ class HiddenWriterSearch:
         if edits and (not updates or (max(updates) < max(edits) and not has_other_edit)):
             return HiddenWriter.OTHER_PRINCIPAL
         if not change.is_updated:
-            earliest = shift_timestamp(self.state.origin.last_modified or change.since, -_MAX_SAVE_DELAY)
+            earliest = shift_timestamp(change.saved_at or change.since, -_MAX_SAVE_DELAY)
             if not any(earliest <= time for time in updates):
                 return HiddenWriter.NO_UPDATE
         if edits or self.state.ref.source == SourceKind.CDKD:

@@ -156,11 +156,13 @@ class UndecidedChange(LenientModel):
     """When an unknown value changed across a stack update: after the scan at `since`, before `seen_at`.
 
     `is_updated` is False if cdkd saved its state in that time, but recorded no change of the resource.
+    `saved_at` is when it did so.
     """
 
     since: Timestamp
     seen_at: Timestamp
     is_updated: bool = True
+    saved_at: str = ""
 
 
 class UnresolvedSnapshot(LenientModel):
