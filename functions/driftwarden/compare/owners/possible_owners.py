@@ -20,7 +20,7 @@ from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import map_leaves
 from driftwarden.core.unknown_values import is_hidden
 from driftwarden.properties.canonical.document import try_parse_json
-from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.resources.spec.siblings import MatchOne, list_or_empty
 
 
 def check_additions(shared: SharedProperty, baseline: Properties, live: Properties) -> Answer:
@@ -52,6 +52,13 @@ def find_undeployed_owners(shared: SharedProperty, element: Any) -> list[Resourc
     return [
         other for other in others if other.is_deployed.is_unknown and _may_declare(shared, [element], other)
     ]
+
+
+def iter_partial_elements(shared: SharedProperty, other: ResourceState) -> Iterator[MatchOne]:
+    """Yield the partly hidden elements that a resource may add to the property."""
+    for properties in _iter_possible_properties(other.properties, shared.differ.record.physical_id):
+        stack = shared.differ.context.isolate(replace(other, properties=properties))
+        yield from (item for item in shared.find_declarations(stack) if isinstance(item, MatchOne))
 
 
 def _may_declare(shared: SharedProperty, value: Any, other: ResourceState) -> bool:

@@ -55,6 +55,7 @@ class MatchOne:
     """Matches the element of a partly unknown declaration, if only one unexplained element `fits` it."""
 
     fits: Callable[[Any], bool]
+    declared: Mapping[str, Any] = dataclasses.field(repr=False)
 
 
 ALL_ELEMENTS: Final = object()

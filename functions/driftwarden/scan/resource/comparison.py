@@ -38,6 +38,7 @@ from driftwarden.scan.resource.result import (
     build_uncompared_result,
 )
 from driftwarden.scan.resource.scope import StackScope
+from driftwarden.scan.resource.sibling_secrets import mask_sibling_secrets
 from driftwarden.scan.resource.watched import WatchedValues
 from driftwarden.scan.resource.withheld import is_withheld_read, list_denied_gaps, list_withheld_paths
 from driftwarden.secrets.by_path.mask import SecretMask, merge_masks
@@ -124,6 +125,7 @@ def build_result(
     if scope.policy.undeclared == "ignore":
         differences = [item for item in differences if item.kind is not Kind.UNDECLARED]
     baseline = mask_moved_secrets(expected.baseline, expected.record.resource_type, live)
+    baseline = mask_sibling_secrets(baseline, expected.record, live, differing, scope)
     resource = _summarize_coverage(expected.record, expected.baseline, live, read_context, unread)
     watched = WatchedValues(read_context, scope.context)
     result = ComparedResource(

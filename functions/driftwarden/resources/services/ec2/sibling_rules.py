@@ -82,7 +82,7 @@ def _is_hidden_text(value: Any) -> bool:
 def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
     """Build a predicate for live rules. A rule with hidden values can fit many, but explains only one."""
     if is_hidden(pick_present(declared, *_KEY_FIELDS)):
-        return MatchOne(partial(_fits_declared_rule, declared))
+        return MatchOne(partial(_fits_declared_rule, declared), declared)
     if declared.get("SourceSecurityGroupName"):
         return partial(is_declared_rule, declared)
     return MatchByKey(_build_traffic_key, _build_traffic_key(declared))
