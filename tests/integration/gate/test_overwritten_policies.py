@@ -87,6 +87,19 @@ def test_revert_is_offered_if_no_other_stack_wrote_the_policy(cloud: Cloud, own:
     assert overwrite(cloud, own, other) == cloud.get_offered_ids()
 
 
+REFERENCE = "{{resolve:secretsmanager:bucket}}"
+
+
+@pytest.mark.parametrize("other", [declare_role("worker", REFERENCE), declare(REFERENCE, Roles=["worker"])])
+def test_other_stacks_policy_with_a_secret_is_neither_overwritten_nor_shown(cloud: Cloud, other: Any) -> None:
+    ids = overwrite(cloud, OWN, other)
+    assert "tack Billing (us-east-1) may declare" in cloud.alerts and "revert request" not in cloud.alerts
+    refusal = cloud.gate.plan(findings=ids)
+    assert refusal["outcome"] != "planned"
+    harness = cloud.gate.harness
+    assert "invoices" not in cloud.alerts + refusal["why"] + "".join(map(harness.body, harness.stored()))
+
+
 def test_plan_warns_if_the_roles_stack_cannot_be_read(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
     respond = cloud.cfn._respond
 

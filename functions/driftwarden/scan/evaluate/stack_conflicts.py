@@ -12,15 +12,24 @@ from functools import cached_property
 
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.compare.owners.duplicate_declarations import declares_value, find_duplicate_policies
+from driftwarden.compare.owners.foreign_values import check_policy
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.compare.owners.shared_property import list_shared_properties
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ReadError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.core.formatting.names import format_stack_name, format_untrusted
-from driftwarden.core.model import ABSENT, ForeignResource, LiveResource, PropertyPath, ReadFailure
+from driftwarden.core.model import (
+    ABSENT,
+    ForeignResource,
+    LiveResource,
+    Properties,
+    PropertyPath,
+    ReadFailure,
+)
 from driftwarden.core.policy_copies import DOCUMENT, is_in_document
 from driftwarden.core.stacks import StackId, StackRef
+from driftwarden.core.unknown_values import has_masked, is_hidden
 from driftwarden.properties.canonical.policy import has_statements
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.read.api import create_read_context, run_read
@@ -44,9 +53,13 @@ class ConflictFinder:
         if difference.suppression or difference.owner_stack or difference.stack_conflict:
             return difference
         conflict = ""
-        if stacks := sorted(self._iter_policy_writers(difference)):
+        if writers := dict(self._iter_policy_writers(difference)):
+            stack = min(writers)
+            verb = "may declare" if is_hidden(writers[stack]) else "declares"
+            if has_masked(list(writers.values())):  # This scan cannot redact another stack's secret.
+                difference = replace(difference, hides_values=True)
             conflict = (
-                f"stack {format_stack_name(stacks[0])} declares the live value of this policy, so the two "
+                f"stack {format_stack_name(stack)} {verb} the live value of this policy, so the two "
                 "stacks overwrite each other. Give the policy a new name in each stack, because renaming or "
                 "removing it in one stack also deletes it for the other stack"
             )
@@ -62,20 +75,27 @@ class ConflictFinder:
     def _differ(self) -> ResourceDiffer:
         return ResourceDiffer.from_record(self._result.record, self._result.live or {}, self._scanner.context)
 
-    def _iter_policy_writers(self, difference: Difference) -> Iterator[StackRef]:
-        """Yield the other stacks that declare the same policy, with its live document."""
+    def _iter_policy_writers(self, difference: Difference) -> Iterator[tuple[StackRef, object]]:
+        """Yield each other stack whose policy of the same name has the live document, with its own."""
         if is_in_document(difference.path):
             live = self._result.select_copy(difference.target).live or {}
             for other in find_duplicate_policies(self._differ, difference.target):
                 agrees = declares_value(self._differ, other, DOCUMENT, self._result.record.properties)
-                if not agrees and declares_value(self._differ, other, DOCUMENT, live):
-                    yield other.stack
+                if not agrees and self._may_declare(other, live):
+                    yield other.stack, other.properties[DOCUMENT]
         elif difference.parent and has_statements(difference.expected):  # One of a role's own `Policies`.
             # The difference lacks the live policy, because the comparison leaves out those of other stacks.
             policy = get_element(self._result.record.resource_type, self._result.live, difference.path)
             for shared in list_shared_properties(self._differ, [difference.path]):
                 if shared.check_policy_owners(policy).is_yes:
-                    yield from shared.find_policy_resources(policy)
+                    for stack, owner in shared.find_policy_resources(policy).items():
+                        yield stack, owner.properties.get(DOCUMENT)
+
+    def _may_declare(self, other: ForeignResource, live: Properties) -> bool:
+        """A secret or unresolved part of the other stack's document matches any value."""
+        if is_hidden(other.properties.get(DOCUMENT)):
+            return not check_policy(other, live.get(DOCUMENT), self._scanner.context).is_no
+        return declares_value(self._differ, other, DOCUMENT, live)
 
     def _iter_edited_elements(self, name: str) -> Iterator[tuple[PropertyPath, str]]:
         """Yield the path and conflict of each element of a list that is another stack's edited resource."""
