@@ -143,7 +143,8 @@ def _explain_unreadable(record: ResourceState, prop: PropertyContext) -> str:
         return ""
     if prop.never_read_back:
         is_password = prop.is_credential and prop.name.lower().endswith("password")
-        return prop.spec.unreadable_reason or (WRITE_ONLY_REASON if is_password else NOT_READ_REASON)
+        reason = WRITE_ONLY_REASON if is_password else NOT_READ_REASON
+        return prop.spec.unreadable_reason or reason
     is_unknown = prop.is_unknown_field and not is_declared(record.cdkd_capture, prop.schema_path)
     if prop.is_unread or is_unknown:
         return UNSUPPORTED_REASON

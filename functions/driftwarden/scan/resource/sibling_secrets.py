@@ -73,8 +73,9 @@ def _iter_secret_fields(
 
 
 def _build_mask(element: Any, secrets: Sequence[tuple[MatchOne, str]]) -> SecretMask | None:
-    fields = {name: FULL_MASK for match, name in secrets if match.fits(element)}
-    return SecretMask(fields=fields) if fields else None
+    if fields := {name: FULL_MASK for match, name in secrets if match.fits(element)}:
+        return SecretMask(fields=fields)
+    return None
 
 
 def _is_secret(value: Any, source: SourceKind) -> bool:

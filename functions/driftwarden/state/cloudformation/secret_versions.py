@@ -76,6 +76,10 @@ def _is_masked(text: str) -> bool:
 def _mask_undeclared(properties: Item, record: ResourceState) -> Any:
     """An event has numbers and booleans as text."""
     declared = {stringify_scalar(leaf) for _, leaf in iter_leaves(record.properties)}
-    return map_leaves(
-        properties, lambda leaf: leaf if stringify_scalar(leaf) in declared else CLOUDFORMATION_MASK
-    )
+
+    def mask(leaf: Any) -> Any:
+        if stringify_scalar(leaf) in declared:
+            return leaf
+        return CLOUDFORMATION_MASK
+
+    return map_leaves(properties, mask)
