@@ -333,6 +333,13 @@ def test_nested_stacks_share_the_listings_of_their_parent(empty):
     assert count(empty)["ListStacks"] == 1
 
 
+def test_explain_reads_the_history_once_and_after_the_snapshot(shop, finding):
+    shop.requests.clear()
+    assert "from 30 to 60" in invoke_cli_without_capsys("explain", finding).output
+    folders = [request["Key"].split("/")[0] for name, request in shop.requests if name == "GetObject"]
+    assert [name for name in folders if name in ("snapshots", "findings")] == ["snapshots", "findings"]
+
+
 def test_show_reads_the_plan_and_the_history_once(shop, finding):
     plan = request_revert(shop, findings=[finding])
     result = invoke_cli_without_capsys("revert", "show", plan["planId"][:12])

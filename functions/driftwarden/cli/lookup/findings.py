@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from typing import TypeAlias
 
 from driftwarden.cli.lookup.resources import find_resource_stack
 from driftwarden.cli.lookup.stacks import StackSearch
@@ -15,13 +16,15 @@ from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.revert_groups import RevertGroup, find_revert_group
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.storage.store import StoredFacts, load_history
 from driftwarden.findings.tracking.old_values import forget_free_text
 from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.latest import load_latest_report, load_reports_at
 from driftwarden.storage.s3 import ReportBucket
+
+HistoryRead: TypeAlias = Callable[[ReportBucket, StackId], StoredFacts[FindingHistory]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,11 +81,11 @@ def find_finding(
     bucket: ReportBucket | None,
     target: str,
     resource: str = "",
-    on_stack: Callable[[StackId], None] = lambda _: None,
+    load: HistoryRead = load_history,
 ) -> StoredFinding:
     """Return the stack of a finding or resource, with what `bucket` has. The finding may not be stored.
 
-    An id is looked up in all watched accounts first. `on_stack` is called before the stack's history is read.
+    An id is looked up in all watched accounts first. `load` reads the stack's history.
     See `find_resource_stack` for the other arguments and errors.
 
     Raises:
@@ -90,10 +93,9 @@ def find_finding(
     """
     scanned = bucket.list_stacks(HISTORIES) if bucket and is_finding_id(target) else ()
     stack = find_finding_stack(session, scanned, target, resource)
-    on_stack(stack)
     if bucket is None:
         return StoredFinding(stack)
-    return load_stored_finding(session, bucket, stack, resource or target)
+    return load_stored_finding(session, bucket, stack, resource or target, load)
 
 
 def find_finding_stack(
@@ -108,20 +110,20 @@ def find_finding_stack(
 
 
 def load_stored_finding(
-    session: CommandSession, bucket: ReportBucket, stack: StackId, name: str
+    session: CommandSession, bucket: ReportBucket, stack: StackId, name: str, load: HistoryRead = load_history
 ) -> StoredFinding:
     """Return what `bucket` has of a stack, and of the finding if `name` is an id. Raises PublishError."""
-    stored = load_stored_stack(session, bucket, stack)
+    stored = load_stored_stack(session, bucket, stack, load)
     if stored.history and (tracked := _find_tracked(stored.history, name)):
         return _add_findings(bucket, stored, [tracked])[0]
     return stored
 
 
-def load_stored_stack(session: CommandSession, bucket: ReportBucket, stack: StackId) -> StoredFinding:
+def load_stored_stack(
+    session: CommandSession, bucket: ReportBucket, stack: StackId, load: HistoryRead = load_history
+) -> StoredFinding:
     """Return a stack's history and latest report. Raises PublishError."""
-    stored, report = call_concurrently(
-        lambda: load_history(bucket, stack), lambda: load_latest_report(bucket, stack)
-    )
+    stored, report = call_concurrently(lambda: load(bucket, stack), lambda: load_latest_report(bucket, stack))
     if stored.error:
         session.out.warn(f"the record of earlier findings {stored.error}. It is shown as empty.")
     return StoredFinding(stack, forget_free_text(stored.content), report)

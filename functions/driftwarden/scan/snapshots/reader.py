@@ -93,11 +93,20 @@ class SnapshotReader:
     _prefetched: dict[StackId, _StoredObjects] = field(default_factory=dict, init=False, repr=False)
 
     def prefetch(self, stack: StackId) -> None:
-        """Send the requests of a stack's next `load` now. If one fails, `load` repeats and reports it."""
+        """Read the objects of a stack's next `load` now. If that fails, `load` repeats and reports it."""
         with suppress(PublishError, *AWS_ERRORS):
-            objects = self._fetch(stack)
-            self._prefetched[stack] = objects
-            objects.decrypt_key()
+            self._prefetched[stack] = self._fetch(stack)
+
+    def prefetch_key(self, stack: StackId) -> None:
+        """Like `prefetch`, for the key of a snapshot that it has read."""
+        if objects := self._prefetched.get(stack):
+            with suppress(*AWS_ERRORS):
+                objects.decrypt_key()
+
+    def get_prefetched_history(self, stack: StackId) -> StoredFacts[FindingHistory] | None:
+        """Return the finding history that `prefetch` has read, if any."""
+        objects = self._prefetched.get(stack)
+        return objects.history if objects else None
 
     def load(self, scanner: ResourceScanner) -> LoadedMemory:
         """Load the snapshot and the finding history of a scanner's stack, and warn of what is unusable.
