@@ -53,8 +53,10 @@ def find_unchecked_stacks(
         f"{', '.join(truncate_list(names, _MAX_NAMED))} could not be read, and may declare this resource "
         "too. Check that before you revert, because the revert would then cause drift there"
     )
-    # Without a count, which each new stack would change in an account whose stacks are mostly denied.
-    unread = names[:_MAX_NAMED] + ["more stacks"] * (len(names) > _MAX_NAMED)
+    unread = names[:_MAX_NAMED]
+    if len(names) > _MAX_NAMED:
+        # Without a count, which each new stack would change in an account whose stacks are mostly denied.
+        unread.append("more stacks")
     return UncheckedStacks(tuple(unread), (warning,))
 
 

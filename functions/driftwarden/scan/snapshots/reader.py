@@ -105,8 +105,9 @@ class SnapshotReader:
 
     def get_prefetched_history(self, stack: StackId) -> StoredFacts[FindingHistory] | None:
         """Return the finding history that `prefetch` has read, if any."""
-        objects = self._prefetched.get(stack)
-        return objects.history if objects else None
+        if objects := self._prefetched.get(stack):
+            return objects.history
+        return None
 
     def load(self, scanner: ResourceScanner) -> LoadedMemory:
         """Load the snapshot and the finding history of a scanner's stack, and warn of what is unusable.

@@ -72,7 +72,9 @@ class StackCatalog:
         self._must_be_current = True
 
     def _get_pinned(self, stack: str) -> StackDescription | None:
-        return None if self._must_be_current else self._pinned.get(stack)
+        if self._must_be_current:
+            return None
+        return self._pinned.get(stack)
 
     def describe(self, stack: str) -> StackDescription:
         """Describe a stack by its ARN or its name in CloudFormation."""

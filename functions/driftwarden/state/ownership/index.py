@@ -81,7 +81,9 @@ class StackIndex:
     def list_postponed(self) -> list[str]:
         """Return why stacks were skipped so far that a retry may read. Makes no request."""
         with self._lock:
-            return [*self._summaries.postponed] if self._summaries else []
+            if self._summaries is None:
+                return []
+            return list(self._summaries.postponed)
 
     def list_unchecked(
         self, type_names: Collection[str], wanted_id: str, excluded: StackRef

@@ -211,7 +211,8 @@ class _IndexedStacks(OtherStacks):
         is_global = bool(_select_cross_region(type_names))
         wanted_id = _select_listed_id(type_names, physical_id)
         names = ["the stacks in cdkd's state bucket"] if self.lookup.bucket_error else []
-        for index in own + remote if is_global else own:
+        indexes = own + remote if is_global else own
+        for index in indexes:
             if index.listing_error:
                 names.append(f"the stacks in {index.loader.description}")
             names += (
@@ -281,7 +282,9 @@ def _select_listed_id(type_names: Collection[str], physical_id: str) -> str:
     # Imported lazily, as in `get_indexes`.
     from driftwarden.state.template.identifiers import keeps_listed_id
 
-    return physical_id if all(map(keeps_listed_id, type_names)) else ""
+    if all(map(keeps_listed_id, type_names)):
+        return physical_id
+    return ""
 
 
 def _select_cross_region(type_names: Collection[str]) -> list[str]:
