@@ -7,6 +7,7 @@ the load of the machine. They are exact only on Linux, which shows whether a thr
 
 from __future__ import annotations
 
+import gc
 import sys
 import threading
 import time
@@ -121,7 +122,10 @@ class _Network:
 
 def _list_positions() -> list[tuple[int, int]]:
     own = threading.get_ident()
-    return [(id(frame), frame.f_lasti) for thread, frame in sys._current_frames().items() if thread != own]
+    gc.disable()  # In Python 3.11, a collection inside `_current_frames` can deadlock (gh-106883).
+    frames = sys._current_frames()
+    gc.enable()
+    return [(id(frame), frame.f_lasti) for thread, frame in frames.items() if thread != own]
 
 
 def _is_other_thread_runnable() -> bool:
