@@ -121,7 +121,7 @@ def load_memory(
 
 @dataclass(frozen=True, slots=True)
 class PendingSnapshot:
-    """The next snapshot, which waits until the scan's findings are stored.
+    """The next snapshot. A scan saves it after it has tried to store its findings.
 
     Attributes:
         snapshot: None if nothing may be written.
