@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import time
 import tomllib
@@ -63,6 +64,7 @@ def measure(function: Callable[[], T], *, rounds: int = 1) -> Measurement[T]:
     """Call a function `rounds` times, or once in a tiny run."""
     elapsed, cpu = [], []
     for _ in range(choose(tiny=1, full=rounds)):
+        gc.collect()  # Otherwise a short call can pay for the garbage of earlier benchmarks.
         started, cpu_before = time.perf_counter(), time.process_time()
         result = function()
         elapsed.append(time.perf_counter() - started)

@@ -182,7 +182,7 @@ def test_commands_for_a_stack_with_many_edits(record_feature: RecordFeature, tmp
     for size in (2, *list_sizes(20)):  # The first round imports the commands.
         sizes.append({})
         for name, is_right in use_edited_stack(size, tmp_path):
-            measured = measure(is_right)
+            measured = measure(is_right, rounds=3)
             assert measured.result, name
             sizes[-1][name] = measured.cpu_seconds
 
