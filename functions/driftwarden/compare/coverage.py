@@ -34,6 +34,8 @@ NOT_READ_REASON: Final = "Driftwarden's requests to AWS do not return this value
 """For a property that is write-only in the schema. Some API of the service may return it all the same."""
 MASKED_REASON: Final = "AWS returns asterisks in place of this credential"
 UNSUPPORTED_REASON: Final = "this version of Driftwarden cannot read it"
+_READABLE_PASSWORDS: Final = ("AWS::Events::Connection", "AWS::Lightsail::Database")
+"""Secrets Manager has a connection's password. Lightsail has GetRelationalDatabaseMasterUserPassword."""
 
 _DeclaredValues: TypeAlias = Sequence[tuple[PropertyPath, Any]]
 """The declared values at one schema path. There can be several inside a list."""
@@ -143,7 +145,8 @@ def _explain_unreadable(record: ResourceState, prop: PropertyContext) -> str:
         return ""
     if prop.never_read_back:
         is_password = prop.is_credential and prop.name.lower().endswith("password")
-        reason = WRITE_ONLY_REASON if is_password else NOT_READ_REASON
+        is_never_returned = is_password and record.resource_type not in _READABLE_PASSWORDS
+        reason = WRITE_ONLY_REASON if is_never_returned else NOT_READ_REASON
         return prop.spec.unreadable_reason or reason
     is_unknown = prop.is_unknown_field and not is_declared(record.cdkd_capture, prop.schema_path)
     if prop.is_unread or is_unknown:

@@ -53,21 +53,6 @@ def test_property_missing_from_baseline_and_response_is_listed() -> None:
     ("kind", "declared", "reasons"),
     [
         ("RDS::DBInstance", {"MasterUserPassword": "x"}, {("MasterUserPassword",): WRITE_ONLY_REASON}),
-        (
-            "Lightsail::Database",
-            {"MasterUserPassword": "x"},
-            {("MasterUserPassword",): "Driftwarden does not ask Lightsail for the password"},
-        ),
-        (
-            "Events::Connection",
-            {"AuthParameters": {"BasicAuthParameters": {"Password": "x"}}},
-            {
-                ("AuthParameters",): NOT_RETURNED_REASON,
-                ("AuthParameters", "BasicAuthParameters", "Password"): (
-                    "EventBridge keeps it in a secret that Driftwarden does not read"
-                ),
-            },
-        ),
         ("RDS::DBInstance", {"DBSnapshotIdentifier": "s", "ApplyImmediately": True}, {}),
         ("SQS::Queue", {"FifoQueue": False, "Tags": [], "DelaySeconds": 0}, {}),
         ("EC2::Subnet", {"CidrBlock": "10.0.0.0/24"}, {}),

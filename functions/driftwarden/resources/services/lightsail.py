@@ -28,12 +28,6 @@ INSTANCE = ResourceType(
 
 DATABASE = ResourceType(
     name="AWS::Lightsail::Database",
-    properties={
-        "MasterUserPassword": Prop(
-            unreadable_reason="Driftwarden does not ask Lightsail for the password",
-            evidence="GetRelationalDatabaseMasterUserPassword reference",
-        ),
-    },
     pending=PendingValues(
         call=Call(
             "GetRelationalDatabase",

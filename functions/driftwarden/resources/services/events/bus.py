@@ -197,12 +197,6 @@ API_DESTINATION = ResourceType(
 
 CONNECTION = ResourceType(
     name="AWS::Events::Connection",
-    properties={
-        "AuthParameters.BasicAuthParameters.Password": Prop(
-            unreadable_reason="EventBridge keeps it in a secret that Driftwarden does not read",
-            evidence="DescribeConnection reference: `SecretArn`",
-        ),
-    },
     dependencies=mutually_exclusive(
         *(f"AuthParameters.{kind}Parameters" for kind in ("ApiKeyAuth", "BasicAuth", "OAuth")),
         evidence="registry schema: `oneOf`",
