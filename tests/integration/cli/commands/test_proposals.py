@@ -22,7 +22,7 @@ from driftwarden.cli.responses.scan import scan_stack
 from driftwarden.cli.session import CommandSession, build_session
 from driftwarden.core.errors import DriftwardenError, StateConflict, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
-from driftwarden.findings.storage.store import load_history
+from driftwarden.findings.storage import store
 from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.memory.acceptances import list_entries
 from tests.support.memory.watched_stack import WatchedCloudFormationStack, WatchedStack
@@ -165,8 +165,8 @@ def test_invalid_reason_or_expiry_is_refused(reason: str, expires: str, message:
 
 
 def test_ids_of_one_stack_load_its_history_once(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    load = Mock(wraps=load_history)
-    monkeypatch.setattr(findings, "load_history", load)
+    load = Mock(wraps=store.locate_history)
+    monkeypatch.setattr(store, "locate_history", load)
     targets = FindingSelector(shop.session).locate([shop.queue, shop.tag])
     assert ([target.stored.id for target in targets], load.call_count) == ([shop.queue, shop.tag], 1)
 
