@@ -71,19 +71,39 @@ def scan_edited(resource_type: str, declared: Properties, untouched: Properties,
     return measured.cpu_seconds
 
 
-def scan_security_group(length: int) -> float:
-    def build(has_edits: bool) -> Properties:
-        cidrs = (format_cidr(number, has_edits and number % 2 == 1) for number in range(length))
-        rules = [{"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "CidrIp": cidr} for cidr in cidrs]
-        return {"GroupDescription": "web", "SecurityGroupIngress": rules}
+def build_group(length: int, *, has_edits: bool = False) -> Properties:
+    cidrs = (format_cidr(number, has_edits and number % 2 == 1) for number in range(length))
+    rules = [{"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "CidrIp": cidr} for cidr in cidrs]
+    return {"GroupDescription": "web", "SecurityGroupIngress": rules}
 
-    return scan_edited("AWS::EC2::SecurityGroup", build(False), build(False), build(True))
+
+def scan_security_group(length: int) -> float:
+    edited = build_group(length, has_edits=True)
+    return scan_edited("AWS::EC2::SecurityGroup", build_group(length), build_group(length), edited)
 
 
 def test_security_group_with_half_of_its_rules_edited(record_feature: RecordFeature) -> None:
     usual, large = ({"cpu_seconds": scan_security_group(length)} for length in list_sizes(100))
     name = "Scanning a security group of 100 rules, half of them edited"
     record_feature(name, usual, large, floor="A scan of 100 edits")
+
+
+def plan_security_group(length: int) -> float:
+    with pytest.MonkeyPatch.context() as patch:
+        set_memory_environment(patch)
+        resource = SingleResource(patch, "AWS::EC2::SecurityGroup", build_group(length))
+        assert resource.scan(build_group(length)) == []
+        assert resource.scan(build_group(length, has_edits=True))
+        measured = measure(lambda: resource.run("drift", "--revert", "--dry-run"))
+    assert f'- SecurityGroupIngress."tcp:443:{format_cidr(1, True)}"' in measured.result.output
+    return measured.cpu_seconds
+
+
+def test_revert_plan_for_a_security_group(record_feature: RecordFeature) -> None:
+    plan_security_group(2)  # Imports the command.
+    usual, large = ({"cpu_seconds": plan_security_group(length)} for length in list_sizes(30))
+    name = "Planning the revert of 30 security group rules, half of them edited"
+    record_feature(name, usual, large, floor="A plan for as many edits")
 
 
 def scan_reformatted_rules(length: int) -> float:

@@ -1,7 +1,7 @@
 """Remember what a function returns for the elements of a list.
 
-Each edited rule of a security group is rated and planned in the context of the group's other rules. Without a
-cache, 500 edited rules would parse the same 1,000 rules 500 times.
+Some checks of an edited security group rule read all of the group's rules, such as whether its revert revokes
+one. Without a cache, 500 edited rules would parse the same 1,000 rules 500 times.
 """
 
 from __future__ import annotations

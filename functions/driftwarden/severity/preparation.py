@@ -13,6 +13,7 @@ from driftwarden.properties.rules.elements import get_property, is_list_element,
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
+from driftwarden.severity.security_groups import RuleIndex, has_inline_rules
 
 
 def expand_to_policy(change: Difference, declared: Properties | None) -> Difference:
@@ -50,8 +51,8 @@ def expand_to_statement(
 def prepare_change(change: Difference, resource_type: str) -> Difference:
     """Return a difference in the form that the severity rules read, with secrets as plain text.
 
-    An attribute becomes its bare value. Another list element becomes the expected list with only that element
-    changed, because a rule or policy is rated by the access that it adds to the others.
+    An attribute becomes its bare value. Another list element gets its related elements on both sides,
+    because a rule or policy is rated by the access that it adds to the others.
     """
     path = change.path
     before = change.expected
@@ -61,9 +62,7 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
         before = unwrap_pair(before)
         after = unwrap_pair(after)
     elif is_list_element(prop, before) or is_list_element(prop, after):
-        others = []
-        if change.parent:
-            others = [item for item in list_or_empty(change.parent.expected) if item is not before]
+        others = [item for item in list_related_elements(change, resource_type) if item is not before]
         if prop.is_resource_tags:
             others = others[:1]  # Tags are independent. One is enough to show that the list is not empty.
         others = to_plain_text(others)
@@ -71,6 +70,22 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
         after = _add_if_present(others, to_plain_text(after))
         return replace(change, path=path[:-1], expected=before, live=after)
     return replace(change, expected=to_plain_text(before), live=to_plain_text(after))
+
+
+def list_related_elements(change: Difference, resource_type: str) -> list[Any]:
+    """Return the elements of the expected list that can affect the rating of one element's change.
+
+    That is all of them, except in a security group, whose 1,000 rules can each be edited.
+    """
+    if not change.parent:
+        return []
+    if has_inline_rules(resource_type, change.path[:-1]):
+        return change.parent.derive(_index_expected_rules).list_related(change.expected, change.live)
+    return list_or_empty(change.parent.expected)
+
+
+def _index_expected_rules(whole: Difference) -> RuleIndex:
+    return RuleIndex(list_or_empty(whole.expected))
 
 
 def _add_if_present(elements: list[Any], element: Any) -> list[Any]:

@@ -93,11 +93,12 @@ def index_elements(prop: PropertyContext, value: Any) -> dict[str, Any] | None:
 
 
 class EntryIndex:
-    """Looks up many paths in one set of properties, and indexes each of their lists only once."""
+    """Looks up many paths in a resource's properties, and indexes each of their lists only once."""
 
     def __init__(self, resource_type: str) -> None:
         self._resource_type = resource_type
-        self._elements: dict[PropertyPath, dict[str, Any] | None] = {}
+        # Each value is kept with its elements, so that no other value can get its id.
+        self._indexed: dict[tuple[PropertyPath, int], tuple[Any, Mapping[str, Any] | None]] = {}
 
     def get_entries(self, path: PropertyPath, value: Any) -> Mapping[str, Any] | None:
         """Return the entries of the map or keyed list that is at a path, or None for any other value."""
@@ -105,9 +106,14 @@ class EntryIndex:
             return value
         if not isinstance(value, list):
             return None
-        if path not in self._elements:
-            self._elements[path] = index_elements(get_property(self._resource_type, path), value)
-        return self._elements[path]
+        return self.get_elements(path, value)
+
+    def get_elements(self, path: PropertyPath, value: Any) -> Mapping[str, Any] | None:
+        """Return the result of `index_elements` for the value that is at a path."""
+        key = (path, id(value))
+        if key not in self._indexed:
+            self._indexed[key] = (value, index_elements(get_property(self._resource_type, path), value))
+        return self._indexed[key][1]
 
 
 def get_element(resource_type: str, root: Any, path: PropertyPath, index: EntryIndex | None = None) -> Any:
@@ -129,7 +135,13 @@ def get_element(resource_type: str, root: Any, path: PropertyPath, index: EntryI
 
 
 def replace_element(
-    resource_type: str, root: Any, path: PropertyPath, value: Any, order: Any = ABSENT
+    resource_type: str,
+    root: Any,
+    path: PropertyPath,
+    value: Any,
+    order: Any = ABSENT,
+    *,
+    index: EntryIndex | None = None,
 ) -> Any:
     """Return a copy of `root` with one value or list element replaced.
 
@@ -139,18 +151,20 @@ def replace_element(
         path: The path of a difference. A missing list or map is created.
         value: The new value; ABSENT removes it. A tag is converted to the format of the other tags.
         order: The list that an element comes from. Where order matters, a new element gets its place there.
+        index: Shared by all replacements in this `root`.
     """
     if compound := find_compound_at(resource_type, path):
         others = {name: item for name, item in root.items() if name not in compound.members}
         return {**others, **mapping_or_empty(value)}
     prop = get_property(resource_type, path[:-1])
     current = get_value(root, path[:-1])
-    elements = index_elements(prop, current)
-    if elements is None:
+    indexed = (index or EntryIndex(resource_type)).get_elements(path[:-1], current)
+    if indexed is None:
         is_malformed_list = has_elements(prop) and isinstance(current, list)
         if is_malformed_list:
             return root
         return replace_value(root, path, value)
+    elements = dict(indexed)
     key = str(path[-1])
     is_value_only = has_pairs(prop) and not isinstance(value, Mapping)
     if value is ABSENT and key not in elements:

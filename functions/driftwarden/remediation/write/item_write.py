@@ -31,6 +31,7 @@ class ItemWrite:
             resets the value. The path is empty if a deleted resource, such as a bucket policy, is recreated.
         dependents: The changes that AWS requires together with this one.
         replaced: The settings that AWS turns off, because the update enables another setting in their place.
+        index: Caches the lookup of list elements for all items of an update.
     """
 
     record: ResourceState
@@ -38,6 +39,7 @@ class ItemWrite:
     change: Difference
     dependents: Sequence[Dependent] = ()
     replaced: Sequence[PropertyPath] = ()
+    index: EntryIndex | None = None
 
     @classmethod
     def from_update(
@@ -60,14 +62,14 @@ class ItemWrite:
         after = get_element(record.resource_type, update.desired.values, path, index)
         before = ABSENT
         if after is not ABSENT:
-            before = get_element(record.resource_type, live, path)
+            before = get_element(record.resource_type, live, path, index)
         change = difference
         # A document that is sent as JSON text has no parts to look up, and is written as expected.
         if path and before is not ABSENT and not isinstance(after, SecretText):
             change = replace(change, expected=after)
             if before != change.live:  # An element is found in its parent by identity.
                 change = replace(change, live=before)
-        return cls(record, live, change, update.list_caused_by(path), update.replaced)
+        return cls(record, live, change, update.list_caused_by(path), update.replaced, index)
 
     @property
     def changes(self) -> list[Difference]:
@@ -83,7 +85,9 @@ class ItemWrite:
         changes = [change for change in self.changes if change.path]
         values = dict(self.live)
         for change in changes:
-            values = replace_element(self.record.resource_type, values, change.path, change.expected)
+            values = replace_element(
+                self.record.resource_type, values, change.path, change.expected, index=self.index
+            )
         return DesiredProperties(values=values, drifted=frozenset(str(item.path[0]) for item in changes))
 
     def affects(self, path: PropertyPath) -> bool:
