@@ -84,7 +84,8 @@ HELD = make_step("Policy", safeguard="it grants")
         "policy, put-back written": (make_removal("Orders", ROLE), make_step("Policy"), WITH_REMOVALS, True),
         "critical policy": (make_removal("Orders", ROLE, severity="critical"), HELD, WITH_REMOVALS, True),
         "replaced value": (make_removal("Orders", ROLE, to="earlier"), HELD, WITH_REMOVALS, True),
-        "outside IAM": (make_removal(), HELD, WITH_REMOVALS, True),
+        "setting": (make_removal(severity="medium"), HELD, WITH_REMOVALS, False),
+        "high setting": (make_removal(severity="high"), HELD, WITH_REMOVALS, True),
         "both requested by id": (
             make_removal(),
             HELD,

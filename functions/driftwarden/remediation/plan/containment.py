@@ -7,13 +7,17 @@ limits for a whole stack (`gate/plan_limits.py`).
 
 from __future__ import annotations
 
-from driftwarden.core.model import ABSENT
-from driftwarden.core.severity import SeverityLevel
-from driftwarden.remediation.model.items import ItemKey, PlanItem
+from typing import Final
+
+from driftwarden.core.selector import ResourceSelector
+from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedRemoval
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.plan.checks import RESTORES_MASKED_VALUE
+from driftwarden.remediation.plan.halves import list_inseparable
 from driftwarden.remediation.safeguards.masked_values import may_restore_credential
 from driftwarden.scan.stack import StackScanDetails
+
+_REPLACES: Final = "it may replace a declared value that this revert does not restore"
 
 
 def guard_containment(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
@@ -44,20 +48,39 @@ def guard_containment(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
         for key, item in unnamed.items()
         if item.mark and (item.concern != RESTORES_MASKED_VALUE.reason or key in credentials)
     }
-    replacements = {
-        key: "it may replace a declared policy that this revert does not restore"
-        for key, item in unnamed.items()
-        if not left.keys().isdisjoint(plan.put_backs.get(key, ()))
-        and waits_for_put_back(scan.state.records[key.logical_id].resource_type, item)
-    }
-    return plan.add_safeguards(replacements | left)
+    return plan.add_safeguards(left)
 
 
-def waits_for_put_back(resource_type: str, item: PlanItem) -> bool:
-    """Return whether a stack's revert keeps an added value while the value that it may replace is missing.
+def guard_halves(
+    plan: PlanContent, scan: StackScanDetails, removals: ResourceSelector | None
+) -> tuple[PlanContent, list[list[ItemKey]]]:
+    """Add a safeguard to each unnamed removal that must wait for a put-back which has a safeguard.
 
-    Only an IAM policy is kept, because a role may now depend on it. A critical one is more likely an
-    intruder's, so it is removed anyway.
+    Args:
+        plan: A plan with all its other safeguards.
+        scan: The scan from which it was made.
+        removals: Selects the undeclared values to remove.
+
+    Returns:
+        The plan, and the items of each edit that it holds back as a whole.
     """
-    removes_policy = resource_type.startswith("AWS::IAM::") and item.target is ABSENT
-    return removes_policy and item.severity is not SeverityLevel.CRITICAL
+    settings = scan.settings
+    if settings.follows_cdkd:
+        return plan, []
+    held = {ItemKey(name, item.path_segments) for name, item in plan.list_items() if item.safeguard}
+
+    def joins(key: ItemKey, item: PlanItem) -> bool:
+        if isinstance(item, PlannedRemoval) and (
+            item.cannot or removals is None or not removals.covers(*key)
+        ):
+            return False
+        # To remove a block, such as a responder's `Deny`, takes a decision of its own.
+        return not (settings.only.names(*key) or (item.mark and item.safeguard))
+
+    edits = []
+    waiting: set[ItemKey] = set()
+    for replacement in list_inseparable(plan, held):
+        if keys := [key for key, item in replacement.removals.items() if joins(key, item)]:
+            edits.append([*replacement.put_backs, *keys])
+            waiting.update(keys)
+    return plan.add_safeguards(dict.fromkeys(waiting - held, _REPLACES)), edits

@@ -7,7 +7,7 @@ to this value without reading AWS again. `PlanIndex` then tells which findings t
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from dataclasses import replace
 
 from driftwarden.core.findings import Finding
@@ -50,14 +50,18 @@ def select_resources(scan: StackScanDetails, only: ResourceSelector) -> StackSca
 
 
 class PlanIndex:
-    """Looks up whether a plan undoes, overwrites or leaves a finding's value."""
+    """Looks up whether a plan undoes, overwrites or leaves a finding's value.
 
-    def __init__(self, plan: PlanContent) -> None:
+    The items in `skipped` count as not planned.
+    """
+
+    def __init__(self, plan: PlanContent, skipped: Container[ItemKey] = ()) -> None:
         self._items: dict[ItemKey, PlanItem] = {}
         self._dependents: dict[str, list[DependentChange]] = {}
         for logical_id, item in plan.list_items():
-            if not (isinstance(item, PlannedRemoval) and item.cannot):
-                self._items[ItemKey(logical_id, item.path_segments)] = item
+            key = ItemKey(logical_id, item.path_segments)
+            if key not in skipped and not (isinstance(item, PlannedRemoval) and item.cannot):
+                self._items[key] = item
                 self._dependents.setdefault(logical_id, []).extend(item.dependents)
 
     def find_item(self, finding: Finding) -> PlanItem | None:
