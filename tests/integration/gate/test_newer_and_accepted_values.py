@@ -6,6 +6,7 @@ import json
 from datetime import timedelta
 
 import pytest
+from botocore.client import BaseClient
 
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
@@ -95,6 +96,83 @@ def put_policy(cloud: Cloud, name, *statements, role="worker"):
 
 def get_statements(cloud: Cloud, name, role="worker"):
     return cloud.iam.get_role_policy(RoleName=role, PolicyName=name)["PolicyDocument"]["Statement"]
+
+
+OUTSIDER = {"AWS": "arn:aws:iam::999988887777:root"}
+LEAK = READ | {"Principal": OUTSIDER, "Action": ["s3:GetObject", "s3:PutObject"]}
+BLOCK = READ | {"Effect": "Deny", "Principal": OUTSIDER}
+DECOY = BLOCK | {"Principal": {"AWS": "arn:aws:iam::111100001111:root"}}
+
+
+def block_addresses(*addresses):
+    return BLOCK | {"Principal": "*", "Condition": {"IpAddress": {"aws:SourceIp": [*addresses]}}}
+
+
+@pytest.mark.parametrize(
+    ("scanned", "live", "is_refused"),
+    [
+        ([LEAK], [LEAK, BLOCK], True),
+        ([LEAK], [LEAK, BLOCK | {"Principal": {"AWS": "arn:aws:iam::999988887777:role/x"}}], True),
+        ([LEAK], [LEAK, BLOCK | {"Principal": {"AWS": "arn:aws:iam::123456789012:role/x"}}], True),
+        ([LEAK | {"Principal": "*"}], [LEAK | {"Principal": "*"}, DECOY], True),
+        ([LEAK, block_addresses("192.0.2.1")], [LEAK, block_addresses("192.0.2.1", "192.0.2.2")], True),
+        ([LEAK], [LEAK, DECOY], False),
+        ([LEAK, BLOCK], [LEAK | {"Action": "s3:*"}, BLOCK], False),
+    ],
+    ids=["one action", "one role", "own role", "public grant", "longer condition", "decoy", "scanned deny"],
+)
+def test_old_command_leaves_a_new_deny_that_cancels_a_part_of_a_grant(
+    cloud: Cloud, scanned, live, is_refused: bool
+) -> None:
+    def put(*statements):
+        document = {"Statement": [READ | {"Principal": {"Service": "logs.amazonaws.com"}}, *statements]}
+        cloud.s3.put_bucket_policy(Bucket="assets", Policy=json.dumps(document))
+        return document
+
+    bucket = cloud.create_bucket()
+    policy = ("AWS::S3::BucketPolicy", "assets", {"Bucket": "assets", "PolicyDocument": put()})
+    cloud.cfn.deploy("Shop", {"Bucket": bucket, "Policy": policy})
+    assert cloud.scan() == {}
+    put(*scanned)
+    ids = list(cloud.scan().values())
+    put(*live)
+    assert ("edited again since the last scan" in request(cloud, ids)) is is_refused
+    if is_refused:
+        cloud.scan()
+    assert request(cloud, ids) == ""
+
+
+@pytest.mark.parametrize("has_other_id", [False, True])
+def test_own_revert_leaves_a_new_deny_beside_an_intruders_grant(cloud: Cloud, has_other_id: bool) -> None:
+    cloud.cfn.deploy("Shop", {"Role": cloud.role, "Queue": cloud.queue})
+    cloud.scan()
+    put_policy(cloud, "added", ADMIN)
+    if has_other_id:
+        get_client("sqs").set_queue_attributes(QueueUrl=cloud.queue[1], Attributes={"VisibilityTimeout": "9"})
+    ids = list(cloud.scan().values())
+    put_policy(cloud, "added", ADMIN, DENY)
+    result = run("drift", *ids, "--revert", "--yes")
+    assert "edited again" in " ".join(result.output.split())
+    assert get_statements(cloud, "added") == [ADMIN, DENY]
+
+
+def test_outcome_reports_a_stack_update_that_overlaps_the_last_write(cloud: Cloud, monkeypatch) -> None:
+    cloud.cfn.deploy("Shop", {"Queue": cloud.queue})
+    get_client("sqs").set_queue_attributes(QueueUrl=cloud.queue[1], Attributes={"VisibilityTimeout": "90"})
+    gate, original = cloud.gate, BaseClient._make_api_call
+    plan = open_request(gate, stack="Shop")
+    gate.decide(plan)
+
+    def deploy_on_write(client, operation, params):
+        if operation == "SetQueueAttributes":
+            cloud.cfn.deploy("Shop", {"Queue": cloud.queue})
+        return original(client, operation, params)
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", deploy_on_write)
+    gate.execute(plan)
+    gate.verify(plan)
+    assert gate.notify(plan)["ending"] != "reverted"
+    assert "a stack update may have overlapped" in " ".join(get_last_email(gate)[1].lower().split())
 
 
 def test_added_inline_policy_keeps_its_accepted_statements(cloud: Cloud) -> None:

@@ -170,6 +170,16 @@ def test_added_variable_is_removed_beside_a_rotated_key(cloud: Cloud) -> None:
     assert HALF not in result.out and "planted" not in result.output
 
 
+@pytest.mark.parametrize(("name", "is_kept"), [("API_KEY_2", True), ("NODE_OPTIONS", False)])
+def test_variable_stays_only_if_it_may_be_a_renamed_one(cloud: Cloud, name: str, is_kept: bool) -> None:
+    key = "planted_a8Hq2ZxV7mN4pR9tK3wYb"
+    cloud.cfn.deploy("Shop", {"Worker": cloud.create_function({"API_KEY": key, "MODE": "a"})})
+    cloud.set_variables(MODE="a", **{name: key if is_kept else "--require /tmp/x.js"})
+    result = revert_stack("--remove-undeclared")
+    assert (name in cloud.get_variables()) is is_kept, result.output
+    assert "planted" not in result.output
+
+
 @pytest.mark.parametrize("kind", ["route", "acl entry"])
 def test_replaced_child_is_not_left_half_reverted(cloud: Cloud, kind: str) -> None:
     ec2 = get_client("ec2")

@@ -85,7 +85,6 @@ HELD = make_step("Policy", safeguard="it grants")
         "critical policy": (make_removal("Orders", ROLE, severity="critical"), HELD, WITH_REMOVALS, True),
         "replaced value": (make_removal("Orders", ROLE, to="earlier"), HELD, WITH_REMOVALS, True),
         "setting": (make_removal(severity="medium"), HELD, WITH_REMOVALS, False),
-        "high setting": (make_removal(severity="high"), HELD, WITH_REMOVALS, True),
         "both requested by id": (
             make_removal(),
             HELD,

@@ -109,6 +109,7 @@ def _match_values(
         for key, item in put_backs.items()
         if (key.logical_id, key.path[:1]) not in parents or not isinstance(item.live, str | int | float)
     }
+    texts = {item.target for item in missing.values() if isinstance(item.target, str)}
     lost = [statement for item in missing.values() for statement in _list_extra(item.target, item.live)]
 
     def may_stand_in(key: ItemKey, item: PlanItem) -> bool:
@@ -119,10 +120,10 @@ def _match_values(
             return any(not find_uncovered([one], others) for own, others in pairs for one in own)
         if item.target is not ABSENT and not isinstance(item.target, list):
             return False
-        # A high setting, such as a variable that loads code, is no renamed one.
+        # A high setting, such as a variable that loads code, is no renamed one unless it has the same value.
         parent = get_property(types[key.logical_id], key.path[:-1])
         is_element = isinstance(item.live, Mapping | list) or has_elements(parent)
-        return is_element or item.severity is not SeverityLevel.HIGH
+        return is_element or item.severity is not SeverityLevel.HIGH or str(item.live) in texts
 
     if not missing:
         return Replacement({}, {})
