@@ -13,7 +13,7 @@ from driftwarden.properties.rules.elements import get_property, is_list_element,
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.siblings import list_or_empty
-from driftwarden.severity.security_groups import RuleIndex, has_inline_rules
+from driftwarden.severity.security_groups import TrafficRuleIndex, has_inline_rules
 
 
 def expand_to_policy(change: Difference, declared: Properties | None) -> Difference:
@@ -84,8 +84,8 @@ def list_related_elements(change: Difference, resource_type: str) -> list[Any]:
     return list_or_empty(change.parent.expected)
 
 
-def _index_expected_rules(whole: Difference) -> RuleIndex:
-    return RuleIndex(list_or_empty(whole.expected))
+def _index_expected_rules(whole: Difference) -> TrafficRuleIndex:
+    return TrafficRuleIndex(list_or_empty(whole.expected))
 
 
 def _add_if_present(elements: list[Any], element: Any) -> list[Any]:
