@@ -116,7 +116,7 @@ def block_addresses(*addresses):
         ([LEAK], [LEAK, BLOCK | {"Principal": {"AWS": "arn:aws:iam::123456789012:role/x"}}], True),
         ([LEAK | {"Principal": "*"}], [LEAK | {"Principal": "*"}, DECOY], True),
         ([LEAK, block_addresses("192.0.2.1")], [LEAK, block_addresses("192.0.2.1", "192.0.2.2")], True),
-        ([LEAK], [LEAK, DECOY], False),
+        ([LEAK], [LEAK | {"Action": "s3:*"}, DECOY], False),
         ([LEAK, BLOCK], [LEAK | {"Action": "s3:*"}, BLOCK], False),
     ],
     ids=["one action", "one role", "own role", "public grant", "longer condition", "decoy", "scanned deny"],
