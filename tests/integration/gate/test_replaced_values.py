@@ -31,7 +31,8 @@ def run_only_command(result):
 
 
 def build_rule(port, source):
-    return {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": source}
+    first, last = port if isinstance(port, tuple) else (port, port)
+    return {"IpProtocol": "tcp", "FromPort": first, "ToPort": last, "CidrIp": source}
 
 
 class Group:
@@ -118,6 +119,25 @@ def test_intruders_rule_is_removed_and_the_plan_says_what_is_missing(
     assert group.list_rules() == left
     assert re.search(rf"{HALF}\. What the revert removes .*? may have replaced \S*.*?{OLD}", text), text
     assert ("left with no SecurityGroupIngress" in text) is not bool(left)
+
+
+@pytest.mark.parametrize(
+    ("ports", "added", "is_kept"),
+    [
+        ((8000, 8100), (8080, NEW), True),
+        ((8000, 8100), (8101, NEW), False),
+        ((8000, 8100), (8080, EVERYONE), False),
+        ((0, 65535), (8080, NEW), False),
+    ],
+    ids=["inside", "outside", "public", "all ports"],
+)
+def test_rule_for_a_port_of_a_missing_range_stays(cloud: Cloud, ports, added, is_kept: bool) -> None:
+    group = Group(cloud, [(ports, OLD)], [added])
+    result = revert_stack()
+    assert (added in group.list_rules()) is is_kept, result.output
+    if is_kept:
+        run_only_command(result)
+        assert group.list_rules() == [(ports[0], OLD)]
 
 
 def test_critical_rule_for_the_same_source_is_removed(cloud: Cloud) -> None:

@@ -7,7 +7,7 @@ held back too. If the new rule opens the port to the internet, it is removed any
 
 from __future__ import annotations
 
-from collections.abc import Container, Hashable, Iterator, Mapping
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.grouping import group_by
@@ -29,6 +29,15 @@ class Replacement(NamedTuple):
 
     removals: dict[ItemKey, PlanItem]
     put_backs: dict[ItemKey, PlanItem]
+
+
+class _Ports(NamedTuple):
+    protocol: str
+    first: float
+    last: float
+
+    def includes(self, other: _Ports) -> bool:
+        return self.protocol == other.protocol and self.first <= other.first and other.last <= self.last
 
 
 def list_replacements(plan: PlanContent, put_backs: Container[ItemKey]) -> list[Replacement]:
@@ -72,12 +81,17 @@ def _match_rules(removals: dict[ItemKey, PlanItem], put_backs: dict[ItemKey, Pla
 
     A rule that opens the same ports to the internet is no stand-in. One that allows nothing new always is.
     """
+    lost = [rule for item in put_backs.values() for rule in _parse_rules(item.target)]
+    # A rule for all ports says nothing about what its clients use.
+    ranges = {
+        _get_ports(rule) for rule in lost if rule.from_port < rule.to_port and not rule.allows_all_ports
+    }
     added = {
-        key: {trait for rule in _parse_rules(item.live) for trait in _list_traits(rule, rule.is_public)}
+        key: {trait for rule in _parse_rules(item.live) for trait in _list_added_traits(rule, ranges)}
         for key, item in removals.items()
     }
     missing = {
-        key: {trait for rule in _parse_rules(item.target) for trait in _list_traits(rule)}
+        key: {trait for rule in _parse_rules(item.target) for trait in (rule.peer, _get_ports(rule))}
         for key, item in put_backs.items()
     }
     shared = set().union(*added.values()) & set().union(*missing.values())
@@ -92,10 +106,16 @@ def _parse_rules(value: Any) -> list[TrafficRule]:
     return [TrafficRule.from_properties(rule) for rule in to_list(value) if isinstance(rule, Mapping)]
 
 
-def _list_traits(rule: TrafficRule, omits_ports: bool = False) -> list[Hashable]:
-    if omits_ports:
+def _get_ports(rule: TrafficRule) -> _Ports:
+    return _Ports(rule.protocol, rule.from_port, rule.to_port)
+
+
+def _list_added_traits(rule: TrafficRule, ranges: Iterable[_Ports]) -> list[Hashable]:
+    """Return a rule's peer and, unless that is the internet, its ports and the `ranges` that include them."""
+    if rule.is_public:
         return [rule.peer]
-    return [rule.peer, (rule.protocol, rule.from_port, rule.to_port)]
+    ports = _get_ports(rule)
+    return [rule.peer, ports, *(other for other in ranges if other.includes(ports))]
 
 
 def _match_values(
