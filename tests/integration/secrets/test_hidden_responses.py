@@ -10,8 +10,11 @@ from typing import Any
 
 import pytest
 
+import write_pages.handler
+from tests.support.handlers.context import build_context
 from tests.support.memory import commands
 from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.single_resource import SingleResource
 
 __all__ = ["memory_environment"]
@@ -36,6 +39,17 @@ def test_only_the_option_prints_the_value(stack: SingleResource) -> None:
     stack.scan(parameter("Plum new"))
     assert "Plum" not in stack.email + stack.run("drift").output + stack.run("drift", "--json").output
     assert "Plum new" in stack.run("drift", "--show-values").output
+    assert list_holders(stack, "Plum") == {"values"}
+
+
+def test_page_function_makes_no_request_that_its_role_denies(stack: SingleResource, monkeypatch) -> None:
+    stack.scan(parameter("Plum new"))
+    stack.account.reads.clear()
+    monkeypatch.setenv(
+        "PAGE_SETTINGS", json.dumps({"stacks": [f"{ACCOUNT}/us-east-1/cfn.Shop"], "fleets": []})
+    )
+    write_pages.handler.handler({}, build_context("pages", "1", lambda: 180_000))
+    assert {"reports", "values"} & {key.split("/")[0] for key in stack.account.reads} == {"reports"}
     assert list_holders(stack, "Plum") == {"values"}
 
 
