@@ -25,6 +25,8 @@ from tests.support.notifications.alerts import format_email
 
 _OTHER_REGION: Final = "ap-southeast-2"
 _WRITES: Final = frozenset({"s3:PutObject", "states:StartExecution"})
+_LIVE_READS: Final = ("cloudformation:DescribeStacks", "s3:GetObject of a snapshot")
+"""`explain` sends these at the same time, to compare the live values."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +65,10 @@ class Person:
             os.environ.update(self.variables)
             result = invoke_cli_without_capsys(*arguments)
         print(f"$ driftwarden {shlex.join(arguments)}\n{result.output}")
-        actions = {denial.action for denial in self.gate.emulator.take_denials()}
+        actions = {
+            f"{denial.action} of a snapshot" if "/snapshots/" in denial.resource else denial.action
+            for denial in self.gate.emulator.take_denials()
+        }
         if "unless the SNS subscription is unconfirmed" in result.out:
             # `scan` tries this only if the fleet has not sent the alert yet, which depends on timing.
             denied += ("sns:ListSubscriptionsByTopic",)
@@ -91,16 +96,13 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
 
     # Neither policy reads a stack, so `explain` shows the scanner's report.
     for person in (viewer, responder):
-        explained = person.run("explain", *finding, denied=("cloudformation:DescribeStacks",))
+        explained = person.run("explain", *finding, denied=_LIVE_READS)
         assert "DelaySeconds: 1 -> 9" in explained.out
         assert len(explained.err.splitlines()) <= 2, explained.err
     assert "Alerted at" in viewer.run("explain", "Billing", *option).out
     assert "DelaySeconds" in viewer.run("history", "Billing", *option).out
     assert "DelaySeconds" in responder.run("status", "--all", *option).out
-    assert (
-        "DelaySeconds"
-        in responder.run("explain", "bills", *option, denied=("cloudformation:DescribeStacks",)).out
-    )
+    assert "DelaySeconds" in responder.run("explain", "bills", *option, denied=_LIVE_READS).out
     for verb in ("accept", "ignore"):
         command = find_command(explained.out, verb)
         responder.run(*command)
