@@ -2,7 +2,7 @@
 
     python3 scripts/make_venv.py FOLDER
 
-Standard library only: it runs before anything is installed.
+It runs before anything is installed, even the project's Python, so it uses only the standard library of 3.11.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Cannot make a virtual environment with {python}: {cause}
 Install one of these, then run the same command again:
   Debian, Ubuntu:  apt-get install python3-venv     (or python3-pip)
   Fedora, RHEL:    dnf install python3-pip
-  anywhere:        a Python 3.11 or later from python.org, named with: make PYTHON=/path/to/python3"""
+  anywhere:        Python 3.14 from python.org, named with: make PYTHON=/path/to/python3"""
 
 
 def main(folder: Path) -> int:

@@ -16,14 +16,11 @@ jobs:
   bench:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    env:
-      # The version with which tests/benchmarks/baseline.toml was measured. Others need other amounts of memory.
-      PYTHON: python3.11
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: make bench ARGS="-v --durations=0"

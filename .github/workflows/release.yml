@@ -13,15 +13,13 @@ jobs:
     timeout-minutes: 30
     permissions:
       contents: read
-    env:
-      PYTHON: python3.13
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make .venv/.stamp
       - name: Check the tag and write the notes
         run: |

@@ -22,14 +22,11 @@ jobs:
   test-release:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    env:
-      # The version of the Lambda runtime.
-      PYTHON: python3.13
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make test-release ARGS=--durations=25

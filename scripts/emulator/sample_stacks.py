@@ -185,7 +185,7 @@ def build_worker_code() -> bytes:
 def _create_worker(stack: Stack, client: Callable[[str], Any], role: str) -> None:
     settings = {
         "FunctionName": "shop-worker",
-        "Runtime": "python3.13",
+        "Runtime": "python3.14",
         "Handler": "index.handler",
         "Role": role,
         "Timeout": 30,

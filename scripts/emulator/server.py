@@ -127,7 +127,7 @@ class Emulator:
             os.killpg(self._process.pid, signal.SIGTERM)
             try:
                 self._process.wait(3)
-            except (subprocess.TimeoutExpired, KeyboardInterrupt):
+            except subprocess.TimeoutExpired, KeyboardInterrupt:
                 # A second Ctrl-C must not leave it running.
                 os.killpg(self._process.pid, signal.SIGKILL)
                 self._process.wait(10)

@@ -232,7 +232,7 @@ def _read(reader: ResourceType, sample: Sample, generator: _ResponseGenerator | 
         monkeypatch.setattr(Clients, "account_id", "123456789012")
         try:
             result = read_declared_type(ReadContext(reader, record, access, {"Subject": record}))
-        except (AttributeError, LookupError, TypeError, ValueError):
+        except AttributeError, LookupError, TypeError, ValueError:
             return {}  # Generated responses can lack fields that AWS always returns.
     if not isinstance(result, LiveResource):
         return {}

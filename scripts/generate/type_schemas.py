@@ -197,7 +197,7 @@ def compile_pattern(text: str) -> re.Pattern[str] | None:
         warnings.simplefilter("error")
         try:
             return re.compile(text)
-        except (re.error, FutureWarning, DeprecationWarning):
+        except re.error, FutureWarning, DeprecationWarning:
             return None
 
 
@@ -257,11 +257,24 @@ def extract_structure(node: Json) -> Json:
             out["items"] = extract_shape(branch["items"])
 
     values = get_map_value_schema(node)
+    if is_free_form(node, properties):
+        return out
     if properties:
         out["properties"] = properties
     elif "ref" not in out and values is not None:
         out["map"] = extract_shape(values)
     return out
+
+
+def is_free_form(node: Json, properties: Json) -> bool:
+    """Return whether a node is a JSON document, of which cfn-lint describes only the keys that it checks.
+
+    If those keys counted as its fields, the document's other keys would be unknown, and not compared.
+    """
+    if node.get("additionalProperties") is False:
+        return False
+    is_untyped = bool(properties) and not any(shape.keys() & {"type", "ref"} for shape in properties.values())
+    return node.get("type") == ["object", "string"] or (node.get("type") == "object" and is_untyped)
 
 
 def list_enum_values(node: Json) -> list[str]:
@@ -361,7 +374,8 @@ def build_entries(stored: dict[str, Json]) -> dict[str, Json]:
     date = describe_source()["date"]
     for name, entry in entries.items():
         record_introduction_dates(entry, stored.get(name, {}), date)
-    return entries
+    # A release of cfn-lint can lack a type that stacks still have.
+    return dict(sorted((stored | entries).items()))
 
 
 def generate() -> dict[Path, bytes]:

@@ -59,7 +59,7 @@ class Tester:
                 self.absence = f"A question got no answer in {ANSWER_MINUTES} minutes."
                 return ""
             line = os.read(sys.stdin.fileno(), 4096)
-        except (OSError, termios.error):
+        except OSError, termios.error:
             line = b""
         finally:
             for number, handler in handlers.items():

@@ -7,7 +7,6 @@ the load of the machine. They are exact only on Linux, which shows whether a thr
 
 from __future__ import annotations
 
-import gc
 import sys
 import threading
 import time
@@ -122,9 +121,7 @@ class _Network:
 
 def _list_positions() -> list[tuple[int, int]]:
     own = threading.get_ident()
-    gc.disable()  # In Python 3.11, a collection inside `_current_frames` can deadlock (gh-106883).
     frames = sys._current_frames()
-    gc.enable()
     return [(id(frame), frame.f_lasti) for thread, frame in frames.items() if thread != own]
 
 

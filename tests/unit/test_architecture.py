@@ -16,12 +16,6 @@ EXTERNAL_NAMES = {"__version__", "read_back", "ComparisonContext", "OfflineResol
 """What packages export for scripts outside this repository."""
 
 
-def test_regular_expressions_use_atomic_groups_instead_of_possessive_groups() -> None:
-    """Python before 3.11.5 misses matches of `(...)*+`, which left secrets unmasked. Use `(?>(...)*)`."""
-    possessive = re.compile(r"\)(?:[*+?]|\{+\d*,?\d*\}+)\+")
-    assert [name for name, source in SOURCES.items() if possessive.search(source)] == []
-
-
 def test_modules_stay_small() -> None:
     sizes = {name: source.count("\n") for name, source in SOURCES.items()}
     assert {name: lines for name, lines in sizes.items() if lines > MAX_LINES} == {}

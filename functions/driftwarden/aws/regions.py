@@ -20,7 +20,7 @@ def list_enabled_regions(clients: Clients, *, fails_fast: bool = False) -> list[
         if fails_fast:
             return _list_regions(clients.probe_client("account"))
         return read_failing_fast(clients, "account", clients.region, _list_regions)
-    except (BotoCoreError, ClientError, LookupError):
+    except BotoCoreError, ClientError, LookupError:
         return clients.list_known_regions("cloudformation")
 
 

@@ -33,7 +33,7 @@ def share_session_context(session: Any) -> bool:
         verify = session._verify
         has_custom_tls = session._cert_file or session._proxy_config.settings
         fresh: ssl.SSLContext = pool_settings["ssl_context"]
-    except (AttributeError, KeyError):
+    except AttributeError, KeyError:
         return False
     if has_custom_tls or not verify:
         return False

@@ -34,7 +34,7 @@ def _run(arguments: list[str]) -> int:
         with _interrupt_on_sigterm(), redirect_logged_warnings(invocation.warn):
             status = program(arguments, prog_name="driftwarden", standalone_mode=False, obj=invocation)
             return status or SUCCESS
-    except (KeyboardInterrupt, click.Abort):
+    except KeyboardInterrupt, click.Abort:
         # Printed by click, because the import of our own output may be what was interrupted.
         click.secho("error: interrupted", fg="red", err=True)
         return INTERRUPTED

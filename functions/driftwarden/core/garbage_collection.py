@@ -6,7 +6,7 @@ import gc
 from typing import Final
 
 _ALLOCATIONS_PER_COLLECTION: Final = 100_000
-"""Python's default is 700, or 2,000 since 3.13."""
+"""Python's default is 2,000."""
 
 
 def collect_garbage_less_often() -> None:

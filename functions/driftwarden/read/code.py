@@ -127,7 +127,7 @@ def match_inline_code(package: bytes, text: str) -> InlineMatch | None:
             if sum(entry.file_size for entry in entries) > MAX_INLINE_BYTES:
                 return None
             files = sorted((entry.filename, _read_entry(archive, entry)) for entry in entries)
-    except (BadZipFile, EOFError, RuntimeError, zlib.error):
+    except BadZipFile, EOFError, RuntimeError, zlib.error:
         return None
 
     sources = [

@@ -98,7 +98,7 @@ def read_lock(bucket: StateBucket, key: str) -> StoredLock | None:
         return None
     try:
         body = LockBody.model_validate(orjson.loads(stored.body))
-    except (orjson.JSONDecodeError, ValidationError):
+    except orjson.JSONDecodeError, ValidationError:
         return StoredLock(etag=stored.etag, body=None)
     return StoredLock(etag=stored.etag, body=body)
 
@@ -318,5 +318,5 @@ def _format_time(milliseconds: float) -> str:
     """Format as ISO 8601 in UTC, or as a plain number if out of range."""
     try:
         return format_timestamp(datetime.fromtimestamp(milliseconds / 1000, UTC))
-    except (OverflowError, ValueError, OSError):
+    except OverflowError, ValueError, OSError:
         return f"{milliseconds:.0f} ms"

@@ -59,7 +59,7 @@ Resources:
     Properties:
       FunctionName: !Ref AWS::StackName
       Role: !GetAtt Role.Arn
-      Runtime: python3.13
+      Runtime: python3.14
       Handler: index.handler
       Code:
         ZipFile: "def handler(event, context): return 1"
@@ -86,7 +86,7 @@ Resources:
     Properties:
       FunctionName: !Sub ${AWS::StackName}-worker
       Role: !GetAtt Role.Arn
-      Runtime: python3.13
+      Runtime: python3.14
       Handler: index.handler
       Timeout: 5
       Code:

@@ -124,13 +124,13 @@ def test_installer_metadata_is_removed(bundle: Path) -> None:
 
 
 def test_installs_wheels_for_target(tmp_path: Path) -> None:
-    arm = write_wheel(tmp_path, "cp313-cp313-manylinux2014_aarch64")
+    arm = write_wheel(tmp_path, "cp314-cp314-manylinux2014_aarch64")
     assert (build(tmp_path / "made", arm, LAMBDA_TARGET) / "python" / "tiny").is_dir()
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="manylinux tags apply only on Linux")
 def test_rejects_wheel_for_other_architecture(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    other = write_wheel(tmp_path, "cp313-cp313-manylinux2014_s390x")
+    other = write_wheel(tmp_path, "cp314-cp314-manylinux2014_s390x")
     with pytest.raises(Exception, match="exit status 1"):
         install_wheels(tmp_path / "made", LAMBDA_TARGET, "--no-index", str(other))
     assert "not a supported wheel" in capfd.readouterr().err

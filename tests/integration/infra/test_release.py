@@ -42,4 +42,5 @@ def test_workflows_use_the_oldest_and_newest_python_and_that_of_the_lambda_runti
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     oldest = project["requires-python"].removeprefix(">=")
     assert list_versions("ci.yml") == {oldest, LAMBDA_TARGET.version, "3.15"}
-    assert list_versions("release.yml") == list_versions("test-release.yml") == {LAMBDA_TARGET.version}
+    assert list_versions("release.yml") == list_versions("test-release.yml") == set()
+    assert (ROOT / ".python-version").read_text(encoding="utf-8").strip() == LAMBDA_TARGET.version

@@ -46,7 +46,7 @@ def test_there_are_no_other_functions_and_schedules(example: SynthesizedApp) -> 
 def test_a_scanner_runs_with_production_settings(example: SynthesizedApp, stack: str) -> None:
     function = find_by_prefix(example.find_resources("AWS::Lambda::Function"), f"Scan{stack}")
     assert function["Handler"] == "scan_stack.handler.handler"
-    assert (function["Runtime"], function["Architectures"]) == ("python3.13", ["arm64"])
+    assert (function["Runtime"], function["Architectures"]) == ("python3.14", ["arm64"])
     assert (function["MemorySize"], function["Timeout"]) == (512, 900)
     assert function["TracingConfig"] == {"Mode": "Active"}
     assert function["LoggingConfig"]["LogFormat"] == "JSON"

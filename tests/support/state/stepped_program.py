@@ -9,7 +9,6 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cached_property
 from typing import Any, Final
 
 import pytest
@@ -131,17 +130,6 @@ def _get_owner() -> SteppedProgram | None:
     return getattr(threading.current_thread(), "owner", None)
 
 
-def _get_without_lock(attribute: cached_property[Any], instance: Any, _: Any = None) -> Any:
-    """Compute a cached property as Python 3.12 does.
-
-    Python 3.11 has one lock per property for all instances. A paused program that holds it would block the
-    other program, unlike a real process.
-    """
-    if instance is None:
-        return attribute
-    return vars(instance).setdefault(attribute.attrname, attribute.func(instance))
-
-
 @contextmanager
 def enable_stepping() -> Iterator[None]:
     """Pause the requests of programs, but not those of the test itself.
@@ -170,7 +158,6 @@ def enable_stepping() -> Iterator[None]:
         patch.setattr(threading.Thread, "start", start_owned)
         patch.setattr(scheduler, "MAX_ACTIVE_THREADS", 1)
         skip_revert_delays(patch)
-        patch.setattr(cached_property, "__get__", _get_without_lock)
         patch.setattr(Clients, "account_id", "123456789012")
         try:
             yield

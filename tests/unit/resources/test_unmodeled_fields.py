@@ -89,7 +89,7 @@ def test_removed_field_is_not_unmodeled(spec: ResourceType, monkeypatch: pytest.
     for _ in remove_each_field([*context.responses.values()], set()):
         try:
             live = read_properties(context)
-        except (AttributeError, LookupError, TypeError):
+        except AttributeError, LookupError, TypeError:
             continue  # AWS always returns this field.
         fill_unmodeled_fields(context, expected, live, changes)
         kept, gaps = drop_unread_fields(context, live)

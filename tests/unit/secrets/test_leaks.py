@@ -104,7 +104,7 @@ def generate_changes(
 def parse_both(recorded: Any, live: Any) -> tuple[Any, Any] | None:
     try:
         return json.loads(recorded), json.loads(live)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 

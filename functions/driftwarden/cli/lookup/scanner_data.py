@@ -78,7 +78,7 @@ def list_recorded_regions(session: CommandSession, name: str) -> list[str]:
     """Return the regions in which the deployment has scanned this account's CloudFormation stack `name`."""
     try:
         stacks = require_reports_bucket(session).list_stacks(HISTORIES)
-    except (ConfigurationError, PublishError):
+    except ConfigurationError, PublishError:
         return []  # The caller reports that the stack was not found, and suggests --stack-region.
     wanted = (session.clients.account_id, name, SourceKind.CLOUDFORMATION)
     return sorted(stack.region for stack in stacks if (stack.account, stack.name, stack.source) == wanted)

@@ -140,7 +140,7 @@ def _find_default_browser() -> str:
     command = ["xdg-settings", "get", "default-web-browser"]
     try:
         return subprocess.check_output(command, stderr=subprocess.DEVNULL, text=True, timeout=5).strip()  # noqa: S603
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
 
 

@@ -61,7 +61,7 @@ def format_time(timestamp: datetime | str) -> str:
         timestamp = timestamp.isoformat()
     try:
         value = convert_to_utc(parse_timestamp(timestamp))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return escape_controls(timestamp)
     return f"{value:%Y-%m-%d %H:%M} UTC"
 

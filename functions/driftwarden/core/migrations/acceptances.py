@@ -17,7 +17,7 @@ def convert_1(document: Json) -> None:
         for entry in read_objects(resources, logical_id):
             try:
                 entry["acceptedAt"] = format_timestamp(parse_timestamp(read(entry, "acceptedAt", str)))
-            except (OverflowError, ValueError):
+            except OverflowError, ValueError:
                 raise DamagedError("acceptedAt") from None
 
 

@@ -370,5 +370,5 @@ def _meets_constraint(texts: list[str], keyword: str, constraint: Any) -> bool:
     is_allowed = _CONSTRAINTS[keyword]
     try:
         return all(is_allowed(text, constraint) for text in texts)
-    except (TypeError, ValueError, re.error):
+    except TypeError, ValueError, re.error:
         return False

@@ -81,7 +81,7 @@ class NodeTree:
             self._events = yaml.parse(readable, loader)
             first = next(event for event in self._events if isinstance(event, yaml.NodeEvent))
             self._root = self._read_node(first)
-        except (yaml.YAMLError, AttributeError):
+        except yaml.YAMLError, AttributeError:
             raise Refusal("The file uses YAML syntax that cannot be edited in place") from None
 
     @property

@@ -42,7 +42,7 @@ def has_live_code(
         source = find_asset(str(get_value(new.properties, ("Code", "S3Key"))))
         if source and source.is_dir():
             return _has_same_files(_download_code(scanner, compared.record), source)
-    except (BadZipFile, BotoCoreError, ClientError, DriftwardenError, HTTPError, LookupError, OSError):
+    except BadZipFile, BotoCoreError, ClientError, DriftwardenError, HTTPError, LookupError, OSError:
         return False  # The edit is then reported as overwritten, which is the safe verdict.
 
     (checked,) = verify_code(scanner, [replace(compared, record=new)], {})

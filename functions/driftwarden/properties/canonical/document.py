@@ -89,7 +89,7 @@ def try_parse_yaml(text: str) -> Any:
         if has_aliases:
             return text
         document = yaml.load(text, yaml.BaseLoader)  # noqa: S506 - builds only strings
-    except (yaml.YAMLError, RecursionError):
+    except yaml.YAMLError, RecursionError:
         return text
     if isinstance(document, Mapping | list):
         return document

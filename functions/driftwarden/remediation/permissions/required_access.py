@@ -123,7 +123,7 @@ def _find_role_arn(update: UpdateContext, name: str) -> str:
     iam = update.read_context.access.clients.retrying_client("iam")
     try:
         return str(iam.get_role(RoleName=name)["Role"]["Arn"])
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return f"arn:{update.get('partition')}:iam::{update.account}:role/{name}"
 
 

@@ -65,7 +65,7 @@ def check_target_groups(
 def _find_problem(scanner: ResourceScanner, arn: str) -> str:
     try:
         response = scanner.access.clients.retrying_client("elbv2").describe_target_health(TargetGroupArn=arn)
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return "whose targets could not be read with elasticloadbalancing:DescribeTargetHealth"
     targets = response.get("TargetHealthDescriptions", ())
     if all(get_path(target, "TargetHealth.State") == "draining" for target in targets):

@@ -266,7 +266,7 @@ class LiveValueChecker:
             iam = self._scanner.access.clients.retrying_client("iam")
             version = iam.get_policy(PolicyArn=arn)["Policy"]["DefaultVersionId"]
             document = iam.get_policy_version(PolicyArn=arn, VersionId=version)["PolicyVersion"]["Document"]
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             # The error names the caller, so it would differ between the planner's and the executor's plan.
             reason = (
                 "the revert may remove a block on access (the policy could not be checked, because "

@@ -31,7 +31,7 @@ class Converter:
 def _parse_number(value: Any) -> Any:
     try:
         number = float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return ABSENT
     if not number.is_integer():
         return number

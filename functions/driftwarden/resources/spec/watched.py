@@ -117,7 +117,7 @@ def watch_creation(path: str) -> WatchedField:
             return {name: value}
         try:
             return {name: _parse_time(value).isoformat(timespec="milliseconds")}
-        except (OverflowError, ValueError):
+        except OverflowError, ValueError:
             return ABSENT  # Without knowing its format, a new format would look like a new time.
 
     return WatchedField(read_marker)

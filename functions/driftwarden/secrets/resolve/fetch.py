@@ -156,7 +156,7 @@ def list_earlier_versions(clients: Clients, location: SecretLocation) -> list[Se
             SecretId=location.name, IncludeDeprecated=True, MaxResults=_MAX_VERSIONS
         )
         versions = response.get("Versions", [])
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return [replace(location, stage="AWSPREVIOUS")]
     return [
         replace(location, version=version["VersionId"])
@@ -178,7 +178,7 @@ def _fetch_batch(clients: Clients, group: tuple[SecretLocation, ...]) -> dict[Se
             results = _batch_get_secrets(client, names)
         else:
             results = _batch_get_parameters(client, names)
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return {}
     return {location: results[location.name] for location in group if location.name in results}
 

@@ -39,7 +39,7 @@ def parse_json_document(text: str, default: Any = ABSENT) -> Any:
         return default
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return default
 
 
@@ -84,7 +84,7 @@ def _decode_run(run: str) -> str:
         if data.startswith(_GZIP_MAGIC):
             data = zlib.decompressobj(wbits=_GZIP_WINDOW_BITS).decompress(data, MAX_DOCUMENT_LENGTH)
         decoded = data.decode()
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         return ""
     if _CONTROL_CHARS.search(decoded):
         return ""

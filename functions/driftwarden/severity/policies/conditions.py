@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from enum import Enum, auto
-from itertools import product, starmap
+from itertools import product
 from math import inf
 from typing import Any, Final
 
@@ -295,7 +295,7 @@ def _includes_arn(wide: str, narrow: str, *, is_split: bool) -> bool:
         return False
     if len(wide_fields) <= ARN_SEPARATORS:
         return is_split and wide == "*"
-    return all(starmap(includes_pattern, zip(wide_fields, narrow_fields, strict=True)))
+    return all(map(includes_pattern, wide_fields, narrow_fields, strict=True))
 
 
 def _parse_range(condition: Condition, value: str) -> tuple[tuple[float, int], tuple[float, int]]:

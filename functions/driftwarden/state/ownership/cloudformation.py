@@ -45,7 +45,6 @@ class CloudFormationDeclarations:
         self.location = f"cloudformation:{api.region}:{api.clients.account_id}"
         self.description = api.region
         self._catalog = StackCatalog(api, read_attribute)
-        # On Python 3.11, `cached_property` has one lock for all instances, which would block other regions.
         self._list_by_arn = cache(self._catalog.list_by_arn)
 
     def list_stacks(self) -> dict[str, StackDeclarations]:

@@ -78,7 +78,7 @@ class IndexStorage:
             # The viewer policy does not allow it, and a command says itself that it reads the stacks.
             level = logging.DEBUG if self._is_read_only else logging.WARNING
             log.log(level, "The ownership index was not read: %s", error)
-        except (ValueError, orjson.JSONEncodeError):
+        except ValueError, orjson.JSONEncodeError:
             log.warning("The ownership index of %s is corrupt and will be rebuilt.", location)
         return IndexContent()
 

@@ -176,7 +176,7 @@ class Evaluator:
         try:
             with self._budget.limit_value():
                 return self._evaluate(value)
-        except (BudgetExceededError, RecursionError):
+        except BudgetExceededError, RecursionError:
             token = self._mark_unknown("the value", "it exceeds the size limit for evaluating this template")
             if self._may_have_secret:
                 return token + SECRET
@@ -217,7 +217,7 @@ class Evaluator:
             return self._eager_functions[name](values)
         except ValueUnavailable as error:
             token = self._mark_unknown(label, str(error))
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             token = self._mark_unknown(label, "its arguments are not valid")
 
         # The arguments were not all evaluated, so the deployed result may contain a secret.

@@ -68,7 +68,7 @@ def evaluate_pairs(warning: RevertWarning) -> dict[tuple[int, int], bool]:
     for (n, desired), (m, live) in product(enumerate(VALUES), repeat=2):
         try:
             results[n, m] = warning.is_triggered_by(desired, live)
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             continue  # The sample has the wrong shape for this property.
     return results
 

@@ -71,7 +71,7 @@ def build_trigger(
     for desired, live in product(SAMPLES, repeat=2):
         try:
             triggered = desired != live and select_case(cases, desired, live) is rule
-        except (AttributeError, LookupError, TypeError, ValueError):
+        except AttributeError, LookupError, TypeError, ValueError:
             continue  # The sample does not have this property's shape.
         if triggered:
             values = place(path, desired)
