@@ -262,5 +262,5 @@ def test_missing_wheel_for_the_emulator_says_how_to_use_another_python(
 ) -> None:
     monkeypatch.setattr("driftwarden_cdk.cache.CACHE_DIR", tmp_path)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
-    with pytest.raises(SystemExit, match=r"make PYTHON=python3\.13"):
+    with pytest.raises(SystemExit, match=r"make PYTHON=python3\.14"):
         bundling.main()
