@@ -47,7 +47,7 @@ def test_extra_comes_from_the_same_source(install, origin, requirement):
 @pytest.mark.parametrize(
     ("installer", "marker", "command"),
     [
-        ("uv", "uv-receipt.toml", "uv tool install --force"),
+        ("uv", "uv-receipt.toml", f"uv tool install --force --python 3.{sys.version_info.minor}"),
         ("pip", "pipx_metadata.json", "pipx install --force"),
         ("uv", "pyvenv.cfg", "uv pip install --python /env/bin/python"),
     ],
