@@ -220,6 +220,15 @@ def test_mfa_request_does_not_refill_a_removed_sms_message() -> None:
     assert requests["SetUserPoolMfaConfig"]["SmsMfaConfiguration"] == SMS
 
 
+def test_mfa_revert_keeps_magic_links() -> None:
+    links = {"Subject": "Sign in", "Message": "{magic-link}"}
+    live_responses = build_pool_responses(
+        {"EmailMagicLinkMfaConfiguration": links}, MfaConfiguration="OPTIONAL"
+    )
+    ((_, request),) = capture_writes(RECORD, live_responses, {"EnabledMfas": ["SOFTWARE_TOKEN_MFA"]})
+    assert request["EmailMagicLinkMfaConfiguration"] == links
+
+
 def test_mfa_revert_preserves_other_mfa_settings() -> None:
     web = {"RelyingPartyId": "shop.example", "UserVerification": "preferred"}
     live_responses = build_pool_responses(

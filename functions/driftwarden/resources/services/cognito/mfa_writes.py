@@ -48,6 +48,8 @@ def _finalize_mfa_request(update: ResourceUpdate, request: dict[str, Any]) -> di
             request["SmsMfaConfiguration"] = _build_sms_config(update)
         if "EMAIL_OTP" in factors:
             request["EmailMfaConfiguration"] = _build_email_config(update)
+        # No template can declare this factor, so it stays as it is.
+        request["EmailMagicLinkMfaConfiguration"] = update.get("mfa.EmailMagicLinkMfaConfiguration", ABSENT)
         request["SoftwareTokenMfaConfiguration"] = {"Enabled": "SOFTWARE_TOKEN_MFA" in factors}
     return {name: value for name, value in request.items() if value not in (ABSENT, {})}
 

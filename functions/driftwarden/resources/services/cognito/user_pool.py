@@ -97,6 +97,9 @@ USER_POOL = ParentType(
         "CustomDomain": _watch_domain("CustomDomain"),
         "DcrConfiguration": WatchedField("DcrConfiguration", empty={}, is_automatic=_is_registration_off),
         "Domain": _watch_domain("Domain"),
+        "EmailMagicLinkMfaConfiguration": WatchedField(
+            "mfa.EmailMagicLinkMfaConfiguration", empty={}, derived_from=("EnabledMfas", "MfaConfiguration")
+        ),
         "WebAclArn": build_web_acl_field("firewall"),
     },
     properties={
