@@ -21,7 +21,7 @@ from tests.support.paths import ROOT
 
 PAGE: Final = ROOT / "docs" / "tutorial.md"
 _COPIED: Final = ("docs", "infra", "scripts")
-_LINKED: Final = (".emulator", ".tools", ".venv", "functions", "Makefile")
+_LINKED: Final = (".emulator", ".python-version", ".tools", ".venv", "functions", "Makefile")
 _INHERITED: Final = ("CDK_VALIDATION", "HOME", "NODE_COMPILE_CACHE", "PATH", "TMPDIR", "TZ")
 _PROMPT: Final = "<prompt>"
 _VARIABLES: Final = {
