@@ -62,6 +62,8 @@ class Clients:
         self._throttle_counts: Counter[tuple[str, str, str]] = Counter()
         self._cached_session: Session | None = None
         self._lock = threading.RLock()
+        self._identity: dict[str, str] = {}
+        self._identity_lock = threading.Lock()
 
     @overload
     def retrying_client(
@@ -113,6 +115,7 @@ class Clients:
         other = copy.copy(self)
         other._cached_session = self._session
         other._region = region
+        other._identity_lock = threading.Lock()  # A region that does not answer must not hold up the others.
         return other
 
     def assume_role(
@@ -249,7 +252,11 @@ class Clients:
         from botocore.exceptions import BotoCoreError, ClientError
 
         try:
-            return str(self._get_client(ClientKind.IDENTITY, "sts", self.region).get_caller_identity()[field])
+            with self._identity_lock:  # `cached_property` has no lock, so each thread would send the request.
+                if field not in self._identity:
+                    sts = self._get_client(ClientKind.IDENTITY, "sts", self.region)
+                    self._identity = sts.get_caller_identity()
+            return self._identity[field]
         except (BotoCoreError, ClientError, LookupError, ValueError) as error:
             if problem := describe_credential_error(error):
                 raise CredentialsError(f"{problem}.") from error

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import threading
 from datetime import UTC, datetime, timedelta
-from functools import partialmethod
+from functools import partial, partialmethod
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -16,6 +17,7 @@ from moto import mock_aws
 
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.sessions import create_session, fetch_role_credentials
+from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DriftwardenError
 from tests.support.cli.runner import use_fake_credentials
 
@@ -83,3 +85,22 @@ def test_time_limit_applies_without_a_role_and_not_to_the_caller(monkeypatch: py
         with pytest.raises(DriftwardenError):
             own.assume_role(None, timeout=0).retrying_client("sqs").list_queues()
         assert "QueueUrls" not in own.retrying_client("sqs").list_queues()
+
+
+def test_concurrent_threads_share_one_request_for_the_caller(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_fake_credentials(monkeypatch)
+    identity = {"Account": "111122223333", "Arn": ROLE}
+    requests = []
+    has_second_request = threading.Event()
+
+    def respond(_client: Any, operation: str, _params: dict[str, Any]) -> dict[str, Any]:
+        requests.append(operation)
+        if len(requests) > 1:
+            has_second_request.set()
+        has_second_request.wait(0.1)  # Lets the other threads ask meanwhile.
+        return identity
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+    clients = Clients(region="eu-west-1")
+    values = map_concurrently(partial(getattr, clients), ["account_id", "caller_arn"] * 4)
+    assert (values, requests) == ([*identity.values()] * 4, ["GetCallerIdentity"])
