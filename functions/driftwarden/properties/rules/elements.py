@@ -164,21 +164,32 @@ def replace_element(
         if is_malformed_list:
             return root
         return replace_value(root, path, value)
-    elements = dict(indexed)
     key = str(path[-1])
-    is_value_only = has_pairs(prop) and not isinstance(value, Mapping)
-    if value is ABSENT and key not in elements:
+    if value is ABSENT and key not in indexed:
         return root
-    if isinstance(current, Mapping) or (is_value_only and not isinstance(current, list)):
+    if isinstance(current, Mapping) or (_is_value_only(prop, value) and not isinstance(current, list)):
         return replace_value(root, path, unwrap_pair(value))
+    return replace_value(root, path[:-1], _merge_elements(prop, indexed, {key: value}, order))
 
-    if is_value_only and value is not ABSENT:
-        elements[key] = {"Key": key, "Value": value}
-    elif key not in elements and has_ordered_elements(prop):
-        elements = _insert_element(elements, key, value, list(index_elements(prop, order) or ()))
-    else:
-        elements[key] = value
-    return replace_value(root, path[:-1], [item for item in elements.values() if item is not ABSENT])
+
+def replace_elements(
+    resource_type: str, root: Properties, values: Mapping[PropertyPath, Any], order: Properties
+) -> Properties:
+    """Like `replace_element` for each of `values`, but a list is indexed and copied only once.
+
+    `order` has the lists that the elements come from, at the same paths as in `root`.
+    """
+    for parent, paths in group_by(values, lambda path: path[:-1]).items():
+        prop = get_property(resource_type, parent)
+        current = get_value(root, parent)
+        source = get_value(order, parent)
+        if isinstance(current, list) and (elements := index_elements(prop, current)) is not None:
+            by_key = {str(path[-1]): values[path] for path in paths}
+            root = replace_value(root, parent, _merge_elements(prop, elements, by_key, source))
+        else:
+            for path in paths:
+                root = replace_element(resource_type, root, path, values[path], source)
+    return root
 
 
 def remove_elements(resource_type: str, root: Properties, paths: Iterable[PropertyPath]) -> Properties:
@@ -194,6 +205,25 @@ def remove_elements(resource_type: str, root: Properties, paths: Iterable[Proper
             kept = list(kept.values())
         root = replace_value(root, parent, kept)
     return root
+
+
+def _is_value_only(prop: PropertyContext, value: Any) -> bool:
+    return has_pairs(prop) and not isinstance(value, Mapping)
+
+
+def _merge_elements(
+    prop: PropertyContext, indexed: Mapping[str, Any], values: Mapping[str, Any], order: Any
+) -> list[Any]:
+    """Return a list's elements with `values` in place of those with the same keys."""
+    elements = dict(indexed)
+    for key, value in values.items():
+        if _is_value_only(prop, value) and value is not ABSENT:
+            elements[key] = {"Key": key, "Value": value}
+        elif key not in elements and has_ordered_elements(prop):
+            elements = _insert_element(elements, key, value, list(index_elements(prop, order) or ()))
+        else:
+            elements[key] = value
+    return [item for item in elements.values() if item is not ABSENT]
 
 
 def _insert_element(elements: dict[str, Any], key: str, value: Any, order: list[str]) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind, counts_as_drift
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, Properties, PropertyPath, ResourceState
-from driftwarden.core.property_paths import get_value, is_within, overlaps
+from driftwarden.core.property_paths import is_within, overlaps
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.elements import (
@@ -28,7 +28,7 @@ from driftwarden.properties.rules.elements import (
     has_pairs,
     iter_differing_elements,
     remove_elements,
-    replace_element,
+    replace_elements,
 )
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.scan.resource.result import EvaluatedResource
@@ -76,11 +76,9 @@ def limit_to_paths(
     }
     limited: Properties = _limit_value(live, desired, (), [path for path in paths if path not in elements])
 
-    for path, value in elements.items():
-        if value is not ABSENT:
-            limited = replace_element(resource_type, limited, path, value, get_value(desired, path[:-1]))
-    limited = remove_elements(resource_type, limited, [path for path in elements if elements[path] is ABSENT])
-    return limited
+    restored = {path: value for path, value in elements.items() if value is not ABSENT}
+    limited = replace_elements(resource_type, limited, restored, desired)
+    return remove_elements(resource_type, limited, [path for path in elements if path not in restored])
 
 
 def _limit_value(live: Any, desired: Any, path: PropertyPath, selected: Collection[PropertyPath]) -> Any:
