@@ -18,6 +18,10 @@ READ = {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::a
 SEND = {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "arn:aws:sqs:us-east-1:123456789012:a"}
 LOG = {"Effect": "Allow", "Action": "logs:PutLogEvents", "Resource": "*"}
 
+with_and_without_removals = pytest.mark.parametrize(
+    "options", [(), ("--remove-undeclared",)], ids=["declared only", "with removals"]
+)
+
 
 def revert_stack(*options):
     buckets = ("--control-bucket", "control", "--reports-bucket", "reports", "--source", "cloudformation")
@@ -81,11 +85,12 @@ class Group:
     ],
     ids=["other source", "rule resource", "other port", "two rules", "narrowed"],
 )
+@with_and_without_removals
 def test_replaced_rule_stays_until_one_command_undoes_both_halves(
-    cloud: Cloud, declared, live, is_separate: bool
+    cloud: Cloud, declared, live, is_separate: bool, options
 ) -> None:
     group = Group(cloud, declared, live, is_separate=is_separate)
-    result = revert_stack("--remove-undeclared")
+    result = revert_stack(*options)
     assert (result.status, group.list_rules()) == (2, live), result.output
     assert "SetQueueAttributes" in cloud.list_writes() and HALF not in result.out
     run_only_command(result)
@@ -201,7 +206,8 @@ def test_variable_stays_only_if_it_may_be_a_renamed_one(cloud: Cloud, name: str,
 
 
 @pytest.mark.parametrize("kind", ["route", "acl entry"])
-def test_replaced_child_is_not_left_half_reverted(cloud: Cloud, kind: str) -> None:
+@with_and_without_removals
+def test_replaced_child_is_not_left_half_reverted(cloud: Cloud, kind: str, options) -> None:
     ec2 = get_client("ec2")
     vpc = ec2.create_vpc(CidrBlock="172.16.0.0/16")["Vpc"]["VpcId"]
     if kind == "route":
@@ -225,7 +231,7 @@ def test_replaced_child_is_not_left_half_reverted(cloud: Cloud, kind: str) -> No
             live = ec2.describe_network_acls(NetworkAclIds=[parent])["NetworkAcls"]
         return [source for source in (OLD, NEW) if source in str(live)]
 
-    result = revert_stack("--remove-undeclared")
+    result = revert_stack(*options)
     assert (result.status, list_ranges()) == (2, [NEW]), result.output
     if kind == "route":  # A deleted network ACL entry cannot be recreated.
         run_only_command(result)

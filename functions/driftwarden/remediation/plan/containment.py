@@ -70,10 +70,11 @@ def guard_halves(
     held = {ItemKey(name, item.path_segments) for name, item in plan.list_items() if item.safeguard}
 
     def joins(key: ItemKey, item: PlanItem) -> bool:
-        if isinstance(item, PlannedRemoval) and (
-            item.cannot or removals is None or not removals.covers(*key)
-        ):
-            return False
+        if isinstance(item, PlannedRemoval):
+            # The plan prints a command for each item with a safeguard, even if it is not selected.
+            is_offered = item.safeguard or (removals is not None and removals.covers(*key))
+            if item.cannot or not is_offered:
+                return False
         # To remove a block, such as a responder's `Deny`, takes a decision of its own.
         return not (settings.only.names(*key) or (item.mark and item.safeguard))
 
