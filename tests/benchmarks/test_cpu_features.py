@@ -101,8 +101,8 @@ def plan_security_group(length: int) -> float:
 
 def test_revert_plan_for_a_security_group(record_feature: RecordFeature) -> None:
     plan_security_group(2)  # Imports the command.
-    usual, large = ({"cpu_seconds": plan_security_group(length)} for length in list_sizes(30))
-    name = "Planning the revert of 30 security group rules, half of them edited"
+    usual, large = ({"cpu_seconds": plan_security_group(length)} for length in list_sizes(100))
+    name = "Planning the revert of 100 security group rules, half of them edited"
     record_feature(name, usual, large, floor="A plan for as many edits")
 
 
