@@ -42,6 +42,24 @@ def test_only_the_option_prints_the_value(stack: SingleResource) -> None:
     assert list_holders(stack, "Plum") == {"values"}
 
 
+@pytest.mark.parametrize("text", ["'Plum new'", "plum old"])
+def test_search_finds_a_hidden_value_or_says_that_it_could_not(stack: SingleResource, text: str) -> None:
+    stack.scan(parameter("Plum new"))
+    stack.scan(parameter("Plum old"))
+    assert "Found 0 edits" in commands.run("history", "--search", "Pear").output
+    for form, expected in (("text", "Found 1 edit"), ("csv", "Found 1 edit"), ("json", '"path": "Value"')):
+        output = commands.run("history", "--search", text, "--format", form).output
+        assert expected in output
+        assert "Plum" not in output and "not searched" not in output
+
+    objects = stack.account.objects
+    for key in [key for key in objects if key.startswith("values/")]:
+        del objects[key]  # As for a viewer.
+    output = " ".join(commands.run("history", "--search", text).output.split())
+    assert "Found 0 edits" in output
+    assert "The hidden values of 1 edit could not be read, so they were not searched" in output
+
+
 def test_page_function_makes_no_request_that_its_role_denies(stack: SingleResource, monkeypatch) -> None:
     stack.scan(parameter("Plum new"))
     stack.account.reads.clear()
