@@ -104,3 +104,17 @@ def test_concurrent_threads_share_one_request_for_the_caller(monkeypatch: pytest
     clients = Clients(region="eu-west-1")
     values = map_concurrently(partial(getattr, clients), ["account_id", "caller_arn"] * 4)
     assert (values, requests) == ([*identity.values()] * 4, ["GetCallerIdentity"])
+
+
+def test_region_that_does_not_answer_holds_up_no_other_region(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_fake_credentials(monkeypatch)
+    both_asked = threading.Barrier(2, timeout=30)
+
+    def respond(_client: Any, _operation: str, _params: dict[str, Any]) -> dict[str, Any]:
+        both_asked.wait()
+        return {"Account": "111122223333", "Arn": ROLE}
+
+    monkeypatch.setattr(BaseClient, "_make_api_call", respond)
+    clients = Clients(region="eu-west-1")
+    regional = [clients.for_region(region) for region in ("us-east-1", "ap-south-1")]
+    assert map_concurrently(lambda item: item.account_id, regional) == ["111122223333"] * 2

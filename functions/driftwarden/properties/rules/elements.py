@@ -6,7 +6,7 @@ value.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from driftwarden.core.element_cache import is_flat
@@ -189,21 +189,6 @@ def replace_elements(
         else:
             for path in paths:
                 root = replace_element(resource_type, root, path, values[path], source)
-    return root
-
-
-def remove_elements(resource_type: str, root: Properties, paths: Iterable[PropertyPath]) -> Properties:
-    """Return a copy of `root` without several elements, like `replace_element` with ABSENT."""
-    for parent, group in group_by(paths, lambda path: path[:-1]).items():
-        current = get_value(root, parent)
-        elements = EntryIndex(resource_type).get_entries(parent, current) or {}
-        keys = {str(path[-1]) for path in group}
-        if keys.isdisjoint(elements):
-            continue
-        kept: Any = {key: item for key, item in elements.items() if key not in keys}
-        if isinstance(current, list):
-            kept = list(kept.values())
-        root = replace_value(root, parent, kept)
     return root
 
 

@@ -17,7 +17,7 @@ from driftwarden.properties.rules.elements import get_property, has_elements
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.severity.policies.elements import Statement, extract_statements
-from driftwarden.severity.policies.scope import find_uncovered
+from driftwarden.severity.policies.scope import StatementIndex, find_uncovered
 from driftwarden.severity.security_groups import TrafficRule
 from driftwarden.severity.values import to_list
 
@@ -131,13 +131,13 @@ def _match_values(
     }
     texts = {item.target for item in missing.values() if isinstance(item.target, str)}
     lost = [statement for item in missing.values() for statement in _list_extra(item.target, item.live)]
+    lost_index = StatementIndex(lost)
 
     def may_stand_in(key: ItemKey, item: PlanItem) -> bool:
         if item.target is ABSENT and types[key.logical_id].startswith("AWS::IAM::"):
             return True
         if added := _list_extra(item.live, item.target):
-            pairs = ((lost, added), (added, lost))
-            return any(not find_uncovered([one], others) for own, others in pairs for one in own)
+            return any(map(lost_index.covers, added)) or any(map(StatementIndex(added).covers, lost))
         if item.target is not ABSENT and not isinstance(item.target, list):
             return False
         # A high setting, such as a variable that loads code, is no renamed one unless it has the same value.

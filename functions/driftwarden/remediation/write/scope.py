@@ -27,7 +27,6 @@ from driftwarden.properties.rules.elements import (
     has_elements,
     has_pairs,
     iter_differing_elements,
-    remove_elements,
     replace_elements,
 )
 from driftwarden.properties.rules.type_rules import get_type_rules
@@ -75,10 +74,7 @@ def limit_to_paths(
         if has_elements(get_property(resource_type, path[:-1]))
     }
     limited: Properties = _limit_value(live, desired, (), [path for path in paths if path not in elements])
-
-    restored = {path: value for path, value in elements.items() if value is not ABSENT}
-    limited = replace_elements(resource_type, limited, restored, desired)
-    return remove_elements(resource_type, limited, [path for path in elements if path not in restored])
+    return replace_elements(resource_type, limited, elements, desired)
 
 
 def _limit_value(live: Any, desired: Any, path: PropertyPath, selected: Collection[PropertyPath]) -> Any:
