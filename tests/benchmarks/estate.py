@@ -128,8 +128,10 @@ class Region:
         self.names = [f"app{number}" for number in range(SAMPLE_STACKS)]
         self._handlers = DeployedHandlers(patch)
         self._weight, self._lock = 0, threading.Lock()
-        # The start cannot be fixed, because the emulator dates the stacks with the real time.
-        self.now, self.usage = datetime.now(UTC) + timedelta(hours=1), Usage()
+        # The time of day decides whether a deploy coincides with a stack's daily scan, so it is fixed. The
+        # date follows the real one, with which the emulator dates the stacks.
+        self.now = datetime.combine(datetime.now(UTC) + timedelta(days=1), clock.START.timetz())
+        self.usage = Usage()
         self._sqs, self._stacks = emulator.client("sqs"), emulator.client("cloudformation")
         self._s3 = emulator.client("s3")
         self._writes: list[tuple[datetime, str]] = []
