@@ -206,6 +206,14 @@ class TestDeny:
         assert rate_policy(*role, [deny], [deny, federated]) == "critical"
         assert rate_policy(*role, [deny, grant], [grant]) == "critical"
 
+    def test_deny_replaces_only_the_one_that_stopped_the_same_strangers(self) -> None:
+        def deny_tag(value: str, **others: Any) -> dict[str, Any]:
+            return limit("StringEquals", "s3:ExistingObjectTag/class", value, **others)
+
+        after = [READ, deny_tag("draft", **OFFICE)]
+        assert rate_bucket([READ, deny_tag("draft")], after) == "high"
+        assert rate_bucket([READ, deny_tag("draft"), deny_tag("internal")], after) == "critical"
+
     def test_revert_that_restores_a_limited_grant_reopens_access(self) -> None:
         edit = Difference(path=("PolicyDocument", "Statement"), expected=[LIMIT, READ], live=[LIMIT])
         assert any(item.mark == "REOPENS ACCESS" for item in iter_concerns(edit, "AWS::S3::BucketPolicy", {}))
@@ -247,6 +255,11 @@ class TestResource:
         other = f"arn:aws:execute-api:us-east-1:{OWN}:other1/*"
         policy = [{**INVOKE, "Resource": [other, "execute-api:/*"]}, {**API_LIMIT, "Resource": other}]
         assert rate_policy("ApiGateway::RestApi", "Policy", [], policy, Name="a") == "critical"
+
+    def test_relative_deny_limits_a_grant_that_lists_several_apis(self) -> None:
+        arns = [f"arn:aws:execute-api:us-east-1:{OWN}:{api}/*" for api in ("a1b2c3", "d4e5f6")]
+        policy = [{**INVOKE, "Resource": arns}, API_LIMIT]
+        assert rate_policy("ApiGateway::RestApi", "Policy", [], policy, Name="a") == "high"
 
     def test_domain_is_private_only_if_it_is_in_a_vpc_on_both_sides(self) -> None:
         vpc = {"VPCOptions": {"SubnetIds": ["subnet-1a"]}}
