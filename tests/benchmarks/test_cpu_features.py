@@ -143,6 +143,33 @@ def scan_statements(length: int) -> float:
     return scan_edited("AWS::IAM::ManagedPolicy", build(0), build(0), build(1))
 
 
+def scan_denials(length: int) -> float:
+    def build(edits: int) -> Properties:
+        actions = ["s3:GetObject", "s3:PutObject"]
+        public = {"Effect": "Allow", "Principal": "*", "Action": actions[0], "Resource": "arn:aws:s3:::b/*"}
+        denials = [
+            public
+            | {"Effect": "Deny", "Action": actions[n % 2 * edits :], "Resource": f"arn:aws:s3:::b/{n}/*"}
+            for n in range(length)
+        ]
+        return {"Bucket": "b", "PolicyDocument": {"Version": "2012-10-17", "Statement": [public, *denials]}}
+
+    return scan_edited("AWS::S3::BucketPolicy", build(0), build(0), build(1))
+
+
+def scan_trusted_accounts(length: int) -> float:
+    def build(edits: int) -> Properties:
+        actions = ["sts:AssumeRole", "sts:TagSession"]
+        roots = [f"arn:aws:iam::{111122220000 + number}:root" for number in range(length)]
+        statements = [
+            {"Effect": "Allow", "Principal": {"AWS": root}, "Action": actions[: 1 + n % 2 * edits]}
+            for n, root in enumerate(roots)
+        ]
+        return {"AssumeRolePolicyDocument": {"Version": "2012-10-17", "Statement": statements}}
+
+    return scan_edited("AWS::IAM::Role", build(0), build(0), build(1))
+
+
 def scan_tags(length: int) -> float:
     def build(edits: int) -> Properties:
         return {"Tags": [{"Key": f"key{n}", "Value": f"value{n + n % 2 * edits}"} for n in range(length)]}
@@ -151,18 +178,23 @@ def scan_tags(length: int) -> float:
 
 
 @pytest.mark.parametrize(
-    ("name", "scan"),
+    ("size", "name", "scan"),
     [
-        ("30 security group rules in EC2's form, a fifth of them edited", scan_reformatted_rules),
-        ("30 routing rules, half of them edited", scan_routing_rules),
-        ("30 policy statements, half of them edited", scan_statements),
-        ("30 tags, half of them edited", scan_tags),
+        (30, "security group rules in EC2's form, a fifth of them edited", scan_reformatted_rules),
+        (30, "routing rules, half of them edited", scan_routing_rules),
+        (30, "policy statements, half of them edited", scan_statements),
+        (30, "tags, half of them edited", scan_tags),
+        # Ten times as many are about the most that AWS accepts in a policy.
+        (12, "`Deny` statements of a bucket policy, half of them weakened", scan_denials),
+        (6, "trusted accounts of a role, half of them edited", scan_trusted_accounts),
     ],
 )
-def test_list_with_many_edits(record_feature: RecordFeature, name: str, scan: Callable[[int], float]) -> None:
+def test_list_with_many_edits(
+    record_feature: RecordFeature, size: int, name: str, scan: Callable[[int], float]
+) -> None:
     scan(2)  # Imports the rules for this type.
-    usual, large = ({"cpu_seconds": scan(length)} for length in list_sizes(30))
-    record_feature(f"Scanning {name}", usual, large, floor="A scan of as many edits")
+    usual, large = ({"cpu_seconds": scan(length)} for length in list_sizes(size))
+    record_feature(f"Scanning {size} {name}", usual, large, floor="A scan of as many edits")
 
 
 def use_edited_stack(size: int, folder: Path) -> Iterator[tuple[str, Callable[[], bool]]]:
