@@ -167,7 +167,16 @@ def test_gate_leaves_both_halves_until_both_are_requested(cloud: Cloud) -> None:
     assert HALF not in get_last_email(cloud.gate)[1]
 
 
-@pytest.mark.parametrize(("added", "is_kept"), [(READ, True), (SEND, False)], ids=["moved", "unrelated"])
+@pytest.mark.parametrize(
+    ("added", "is_kept"),
+    [
+        (READ, True),
+        (READ | {"Resource": "arn:aws:s3:::assets/images/*"}, True),
+        (READ | {"Resource": "arn:aws:s3:::assets*"}, True),
+        (SEND, False),
+    ],
+    ids=["moved", "narrower", "wider", "unrelated"],
+)
 def test_statement_that_moved_to_another_policy_stays(cloud: Cloud, added, is_kept: bool) -> None:
     def put(name, *statements):
         document = {"Version": "2012-10-17", "Statement": [*statements]}
