@@ -4,17 +4,11 @@
   physicalId: m
   properties: {MonitorName: m, MaxCityNetworksToMonitor: 1}
   responses:
-    cloudcontrol:GetResource:
-      ResourceDescription:
-        Identifier: x
-        Properties: '{"MonitorName": "m", "MaxCityNetworksToMonitor": 1, "Status": "INACTIVE", "Resources": []}'
-  responsesAfterWrite:
-    cloudcontrol:GetResource:
-      ResourceDescription:
-        Identifier: x
-        Properties: '{"MonitorName": "m", "MaxCityNetworksToMonitor": 1, "Status": "ACTIVE", "Resources": []}'
-  write: cloudcontrol:UpdateResource
-  patch: [{op: add, path: /Status, value: ACTIVE}]
+    GetResource: {MonitorName: m, MaxCityNetworksToMonitor: 1, Status: ACTIVE, Resources: []}
+  edit: {GetResource.Status: INACTIVE}
+  options: [--strict, "--only=It:Status"]
+  requests:
+    - UpdateResource: [{op: add, path: /Status, value: ACTIVE}]
 
 - name: api-binary-types
   why: Cloud Control's update does not remove binary media types, so the revert must call API Gateway.
@@ -22,22 +16,20 @@
   physicalId: a1b2c3d4e5
   properties: {Name: shop}
   responses:
-    cloudcontrol:GetResource:
-      ResourceDescription:
-        Identifier: x
-        Properties: '{"RestApiId": "a1b2c3d4e5", "RootResourceId": "r1", "Name": "shop", "SecurityPolicy": "TLS_1_0", "ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint":
-          false, "EndpointConfiguration": {"IpAddressType": "ipv4", "Types": ["EDGE"]}, "Tags": [], "BinaryMediaTypes": ["image/png"]}'
-    apigateway:GetResources: {items: [{id: r1, path: /}]}
-    apigateway:GetStages: {item: []}
-    apigateway:GetAuthorizers: {items: []}
-    apigateway:GetGatewayResponses: {items: []}
-    apigateway:GetRestApi: {id: a1b2c3d4e5, name: shop}
-    apigateway:GetUsagePlans: {items: []}
-  responsesAfterWrite:
-    cloudcontrol:GetResource:
-      ResourceDescription:
-        Identifier: x
-        Properties: '{"RestApiId": "a1b2c3d4e5", "RootResourceId": "r1", "Name": "shop", "SecurityPolicy": "TLS_1_0", "ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint":
-          false, "EndpointConfiguration": {"IpAddressType": "ipv4", "Types": ["EDGE"]}, "Tags": []}'
-  write: apigateway:UpdateRestApi
-  patch: [{op: remove, path: /binaryMediaTypes/image~1png, value: ''}]
+    GetResource:
+      RestApiId: a1b2c3d4e5
+      RootResourceId: r1
+      Name: shop
+      SecurityPolicy: TLS_1_0
+      ApiKeySourceType: HEADER
+      DisableExecuteApiEndpoint: false
+      EndpointConfiguration: {IpAddressType: ipv4, Types: [EDGE]}
+      Tags: []
+    GetResources: {items: [{id: r1, path: /}]}
+    GetRestApi: {id: a1b2c3d4e5, name: shop}
+  edit: {GetResource.BinaryMediaTypes: [image/png]}
+  options: [--strict, "--only=It:BinaryMediaTypes"]
+  requests:
+    - UpdateRestApi:
+        restApiId: a1b2c3d4e5
+        patchOperations: [{op: remove, path: /binaryMediaTypes/image~1png, value: ""}]

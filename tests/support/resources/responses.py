@@ -63,7 +63,8 @@ class StubResponses(dict[str, Any]):
             result = result(params)
         if isinstance(result, Exception):
             raise result
-        assert set(result) <= set(model.output_shape.members), f"unknown field for {name}: {sorted(result)}"
+        fields = getattr(model.output_shape, "members", ())
+        assert set(result) <= set(fields), f"unknown field for {name}: {sorted(result)}"
         return {**result, "ResponseMetadata": {"HTTPStatusCode": 200}}
 
 

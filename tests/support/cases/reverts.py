@@ -1,0 +1,145 @@
+"""Cases that revert an edit of one resource, and an account that answers from such a case."""
+
+from __future__ import annotations
+
+import copy
+import json
+from collections.abc import Mapping
+from typing import Any, Final
+
+import pytest
+from botocore.client import BaseClient
+from moto import mock_aws
+from pydantic import Field
+
+from driftwarden.aws.clients import Clients
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import read_resource
+from driftwarden.read.quotas import RateLimiter
+from tests.support.cases.loading import Case
+from tests.support.cli.cdkd_account import BUCKET, REGION, build_row, put_state
+from tests.support.cli.runner import CliResult, invoke_cli_without_capsys, use_fake_credentials
+from tests.support.clients import get_client
+from tests.support.cloudformation.fake import FakeCloudFormation
+from tests.support.memory.memory_aws import build_client_error
+from tests.support.resources.responses import StubResponses, assert_live
+from tests.support.reverts.delays import skip_revert_delays
+from tests.support.scanners import make_record
+
+_READS: Final = ("BatchGet", "Describe", "Get", "Head", "List", "Lookup")
+_PATCHED: Final = {"ProgressEvent": {"OperationStatus": "SUCCESS", "RequestToken": "token"}}
+
+
+class RevertCase(Case):
+    """An edit of the resource `It`, and what `drift --revert --remove-undeclared` does about it.
+
+    Attributes:
+        properties: The template's properties.
+        responses: AWS's responses before the edit, and again after the first write, by operation. A text is
+            an error code, and the default is an empty response. `GetResource` has only the properties.
+        edit: What the edit changes in those responses, by a path such as `GetRole.Role.Tags.0`. null removes.
+        captured: Whether the stack is cdkd's, with a capture from before the edit. Otherwise it is a
+            CloudFormation stack without a snapshot.
+        rejections: By operation, the error codes with which AWS answers its first requests.
+        options: More options of the command.
+        requests: Every write in order, as `{Operation: parameters}`. `UpdateResource` has only the patch.
+        says: A part of the output, such as the reason for a refusal.
+        status: The exit status.
+    """
+
+    folder = "reverts"
+
+    resource_type: str
+    physical_id: str
+    properties: dict[str, Any]
+    responses: dict[str, Any]
+    edit: dict[str, Any]
+    captured: bool = False
+    rejections: dict[str, list[str]] = Field(default_factory=dict)
+    options: list[str] = Field(default_factory=list)
+    requests: list[dict[str, Any]]
+    says: str = ""
+    status: int = 0
+
+
+class CaseAccount:
+    """Answers from a case, and lists the writes in `requests`. moto has only cdkd's state."""
+
+    def __init__(self, case: RevertCase, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.requests: list[dict[str, Any]] = []
+        self._case = case
+        self._monkeypatch = monkeypatch
+        self._responses: Mapping[str, Any] = case.responses
+        self._rejections = copy.deepcopy(case.rejections)
+
+    def revert(self) -> CliResult:
+        """Deploy the stack, make the edit, and run the revert."""
+        use_fake_credentials(self._monkeypatch, REGION)
+        skip_revert_delays(self._monkeypatch)
+        with mock_aws():
+            self._intercept_requests()
+            source = self._deploy()
+            self._responses = _apply_edit(self._case.responses, self._case.edit)
+            options = ("--revert", "--yes", "--remove-undeclared", *self._case.options)
+            return invoke_cli_without_capsys("drift", "Shop", *source, *options)
+
+    def _intercept_requests(self) -> None:
+        send = BaseClient._make_api_call  # type: ignore[attr-defined]
+
+        def intercept(client: Any, operation: str, params: dict[str, Any]) -> Any:
+            service = client.meta.service_model.service_name
+            if service in ("cloudformation", "sts") or params.get("Bucket", "").startswith(BUCKET):
+                return send(client, operation, params)
+            stub = StubResponses()
+            stub[f"{service}:{operation}"] = self._respond(operation, params)
+            return stub.respond(client, operation, params)
+
+        self._monkeypatch.setattr(BaseClient, "_make_api_call", intercept)
+
+    def _deploy(self) -> tuple[str, str]:
+        """Create the stack, and return the option that finds it."""
+        case = self._case
+        resource = (case.resource_type, case.physical_id, case.properties)
+        if not case.captured:
+            FakeCloudFormation(self._monkeypatch).deploy("Shop", {"It": resource})
+            return "--source", "cloudformation"
+
+        record = make_record(case.resource_type, case.properties, physical_id=case.physical_id)
+        access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
+        capture = assert_live(read_resource(record, access, {record.logical_id: record}))
+        get_client("s3").create_bucket(Bucket=BUCKET)
+        put_state({"It": build_row(*resource) | {"observedProperties": capture}})
+        return "--state-bucket", BUCKET
+
+    def _respond(self, operation: str, params: dict[str, Any]) -> Any:
+        if operation == "UpdateResource":
+            params = json.loads(params["PatchDocument"])
+        if not operation.startswith(_READS):
+            self.requests.append({operation: params})
+            if codes := self._rejections.get(operation):
+                return build_client_error(codes.pop(0), operation)
+            self._responses = self._case.responses
+
+        response = copy.deepcopy(self._responses.get(operation, {}))
+        if isinstance(response, str):
+            return build_client_error(response, operation)
+        if operation == "GetResource":
+            return {"ResourceDescription": {"Identifier": "id", "Properties": json.dumps(response)}}
+        if operation == "UpdateResource":
+            return _PATCHED
+        return response
+
+
+def _apply_edit(responses: Mapping[str, Any], edit: Mapping[str, Any]) -> dict[str, Any]:
+    # Unlike a deep copy, this separates the values that share a YAML anchor.
+    edited: dict[str, Any] = json.loads(json.dumps(responses))
+    for path, value in edit.items():
+        *parents, last = (int(name) if name.isdecimal() else name for name in path.split("."))
+        target: Any = edited
+        for name in parents:
+            target = target[name]
+        if value is None:
+            del target[last]
+        else:
+            target[last] = value
+    return edited
