@@ -42,6 +42,13 @@ def is_server_error(error: BaseException | None) -> bool:
     return bool(status >= HTTPStatus.INTERNAL_SERVER_ERROR) or get_error_code(error) in THROTTLING_CODES
 
 
+def is_internal_failure(error: BaseException | None) -> bool:
+    """Return whether an error or one of its causes is a server error other than throttling."""
+    while error is not None and not isinstance(error, ClientError):
+        error = error.__cause__
+    return is_server_error(error) and get_error_code(error) not in THROTTLING_CODES
+
+
 def may_have_taken_effect(error: BaseException | None) -> bool:
     """Return whether a request that raised this botocore error was not refused, but only left unanswered."""
     return is_aws_unavailable(error) and get_error_code(error) not in THROTTLING_CODES

@@ -128,13 +128,15 @@ class TestOtherStacks:
         assert not count(shop, "results/")["PutObject"]
 
 
-def fail_requests(deployment, monkeypatch, operation, code, stack=""):
+def fail_requests(deployment, monkeypatch, operation, code, stack="", status=400):
     """Fail the handlers' requests for an operation on the stacks with `stack` in their name."""
     respond = deployment._respond_to_handler
 
     def fail(name, request):
         if name == operation and stack in request.get("StackName", ""):
-            raise build_client_error(code)
+            error = build_client_error(code)
+            error.response["ResponseMetadata"] = {"HTTPStatusCode": status}
+            raise error
         return respond(name, request)
 
     monkeypatch.setattr(deployment, "_respond_to_handler", fail)
@@ -157,6 +159,17 @@ class TestUnreadableStacks:
         plan = approve_revert(shop, findings=[finding])
         assert self.WARNING in " ".join(shop.gate_emails[0].split())
         assert invoke(shop, shop.gate.execute, plan) == {"results": {"reverted": 1}}
+
+    @pytest.mark.parametrize("recovers", [False, True])
+    def test_a_lasting_server_error_counts_as_a_denial(self, shop, finding, recovers):
+        with pytest.MonkeyPatch.context() as patch:
+            fail_requests(shop, patch, "ListStackResources", "InternalFailure", "Shed", status=500)
+            summaries._cache.clear()
+            plan = approve_revert(shop, findings=[finding])
+            assert self.WARNING in " ".join(shop.gate_emails[0].split())
+            if recovers:
+                patch.undo()
+            assert invoke(shop, shop.gate.execute, plan) == {"results": {"reverted": 1}}
 
     def test_a_removal_names_them_too(self, shop, monkeypatch):
         shop.scan()
@@ -187,10 +200,11 @@ class TestUnreadableStacks:
         assert not count(shop)["SetQueueAttributes"]
 
     @pytest.mark.parametrize(("operation", "stack"), [("ListStacks", ""), ("GetTemplate", "Shed")])
-    def test_throttling_is_left_to_a_retry(self, shop, finding, operation, stack):
+    @pytest.mark.parametrize("status", [400, 503])
+    def test_throttling_is_left_to_a_retry(self, shop, finding, operation, stack, status):
         plan = approve_revert(shop, findings=[finding])
         with pytest.MonkeyPatch.context() as patch:
-            fail_requests(shop, patch, operation, "Throttling", stack)
+            fail_requests(shop, patch, operation, "Throttling", stack, status)
             with pytest.raises(DeadlineExceededError, match="Throttling"):
                 invoke(shop, shop.gate.plan, findings=[finding])
             with pytest.raises(DeadlineExceededError, match="Throttling"):

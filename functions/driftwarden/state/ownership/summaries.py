@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final, Protocol
 
-from driftwarden.aws.errors import is_aws_unavailable
+from driftwarden.aws.errors import is_aws_unavailable, is_internal_failure
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError
 from driftwarden.core.stacks import StackRef
@@ -243,7 +243,8 @@ class StackSummaries:
             stack = self._loader.load(key, {*type_names, *loaded_types})
         except StateError as error:
             self._failures[key] = str(error)
-            if is_aws_unavailable(error):
+            # A server error that outlasts the retries can concern this stack alone, and last for days.
+            if is_aws_unavailable(error) and not is_internal_failure(error):
                 self.postponed.append(str(error))
             return False
         self._content.stacks[key] = stack
