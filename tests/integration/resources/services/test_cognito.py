@@ -229,6 +229,19 @@ def test_mfa_revert_keeps_magic_links() -> None:
     assert request["EmailMagicLinkMfaConfiguration"] == links
 
 
+def test_turning_mfa_off_keeps_magic_links() -> None:
+    links = {"Subject": "Sign in", "Message": "{magic-link}"}
+    live_responses = build_pool_responses(
+        {"MfaConfiguration": "OPTIONAL", "EmailMagicLinkMfaConfiguration": links}
+    )
+    requests = dict(capture_writes(RECORD, live_responses, {"MfaConfiguration": "OFF"}))
+    assert requests["SetUserPoolMfaConfig"] == {
+        "UserPoolId": "us-east-1_1",
+        "MfaConfiguration": "OFF",
+        "EmailMagicLinkMfaConfiguration": links,
+    }
+
+
 def test_mfa_revert_preserves_other_mfa_settings() -> None:
     web = {"RelyingPartyId": "shop.example", "UserVerification": "preferred"}
     live_responses = build_pool_responses(

@@ -40,6 +40,8 @@ def _finalize_mfa_request(update: ResourceUpdate, request: dict[str, Any]) -> di
     mode = update.desired.get("MfaConfiguration") or "OFF"
     request["MfaConfiguration"] = mode
     request["WebAuthnConfiguration"] = _build_webauthn_config(update)
+    # No template can declare magic links. Like passkeys, they also serve a sign-in without MFA.
+    request["EmailMagicLinkMfaConfiguration"] = update.get("mfa.EmailMagicLinkMfaConfiguration", ABSENT)
 
     # With MFA OFF, Cognito rejects even a disabled factor, and removes all of them (cdkd's provider).
     if mode != "OFF":
@@ -48,8 +50,6 @@ def _finalize_mfa_request(update: ResourceUpdate, request: dict[str, Any]) -> di
             request["SmsMfaConfiguration"] = _build_sms_config(update)
         if "EMAIL_OTP" in factors:
             request["EmailMfaConfiguration"] = _build_email_config(update)
-        # No template can declare this factor, so it stays as it is.
-        request["EmailMagicLinkMfaConfiguration"] = update.get("mfa.EmailMagicLinkMfaConfiguration", ABSENT)
         request["SoftwareTokenMfaConfiguration"] = {"Enabled": "SOFTWARE_TOKEN_MFA" in factors}
     return {name: value for name, value in request.items() if value not in (ABSENT, {})}
 
