@@ -17,8 +17,9 @@ from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Finding, Kind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath, ResourceState
-from driftwarden.core.property_paths import get_value, overlaps
+from driftwarden.core.property_paths import overlaps
 from driftwarden.properties.rules.context import ComparisonContext
+from driftwarden.properties.rules.couplings import get_setting
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.remediation.write.dependents import Dependent
 from driftwarden.remediation.write.scope import find_side_effects, list_written_paths
@@ -125,7 +126,8 @@ class WriteVerifier:
                 yield item
 
         for dependent in self.dependents:
-            if dependent.value is UNKNOWN or get_value(after, dependent.path) != dependent.live:
+            current = get_setting(self.record.resource_type, after, dependent.path)
+            if dependent.value is UNKNOWN or current != dependent.live:
                 continue
             # AWS can go on returning a field that no longer applies, which matters only if it is drift.
             if dependent.value is not ABSENT or overlaps(dependent.path, _list_paths(drift_after)):

@@ -15,13 +15,17 @@ from typing import Any
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, PropertyPath
-from driftwarden.core.property_paths import get_value, iter_differing_paths, overlaps, replace_value
+from driftwarden.core.property_paths import overlaps, replace_value
+from driftwarden.properties.rules.couplings import get_setting, split_path
+from driftwarden.properties.rules.elements import iter_differing_elements, replace_element
 from driftwarden.remediation.model.items import PlanItem
+from driftwarden.remediation.write.companions import choose_companion
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.remediation.write.scope import format_unplanned
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.dependencies import Dependency
+from driftwarden.scan.resource.result import EvaluatedResource
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,12 +59,14 @@ class CompleteUpdate:
             them itself.
         replaced: Paths of the settings whose job another setting takes over, as when one kind of encryption
             replaces another. Turning them off weakens nothing (`Dependency.is_replaced`).
+        refusal: Why the update must not be sent, if the value of a companion cannot be written.
     """
 
     desired: DesiredProperties
     dependents: list[Dependent] = field(default_factory=list)
     omitted: frozenset[str] = frozenset()
     replaced: list[PropertyPath] = field(default_factory=list)
+    refusal: str = ""
 
     @property
     def expected(self) -> Properties:
@@ -87,89 +93,115 @@ class CompleteUpdate:
         return [dependent for dependent in self.dependents if overlaps(path, dependent.causes)]
 
 
-def add_dependents(resource_type: str, desired: DesiredProperties, live: Properties) -> CompleteUpdate:
+def complete_update(result: EvaluatedResource, desired: DesiredProperties) -> CompleteUpdate:
+    """Like `add_dependents`, for a scanned resource."""
+    return add_dependents(result.record.resource_type, desired, result.compared.live or {}, result)
+
+
+def add_dependents(
+    resource_type: str, desired: DesiredProperties, live: Properties, result: EvaluatedResource | None = None
+) -> CompleteUpdate:
     """Return the update with the additional changes that the resource type's dependencies require.
 
     Dependencies are applied in the order of their declaration, so one change can trigger a later dependency.
+    `result` supplies the values of companions (see `companions.py`).
     """
     update = CompleteUpdate(desired)
     declaration = get_declaration(resource_type)
     if declaration is None:
         return update
 
-    reverted = [
-        path
-        for name in sorted(desired.drifted)
-        for path in iter_differing_paths(live.get(name, ABSENT), desired.values.get(name, ABSENT), (name,))
-    ]
+    collector = _DependentCollector(resource_type, update, live, result)
     for dependency in declaration.dependencies:
-        causes = _find_causes(dependency, update, reverted, live)
-        if causes and dependency.is_triggered_by(update.desired.values, live):
-            if dependency.is_replaced:
-                update.replaced += map(_split, dependency.paths)
-            for dotted in dependency.paths:
-                _add_dependent(update, dependency, _split(dotted), causes, live)
+        collector.apply(dependency)
     return update
 
 
-def _find_causes(
-    dependency: Dependency, update: CompleteUpdate, reverted: list[PropertyPath], live: Properties
-) -> tuple[PropertyPath, ...]:
-    """Return the reverted paths that trigger a dependency, by changing a field that it lists in `on`.
+class _DependentCollector:
+    """Adds the changes that dependencies require to `update`."""
 
-    A path also counts if it changes that field indirectly, through an earlier dependent change. If
-    `dependency.on` is empty, every reverted path counts.
-    """
-    if not dependency.on:
-        return tuple(reverted)
-    changed = [
-        p for p in map(_split, dependency.on) if get_value(live, p) != get_value(update.desired.values, p)
-    ]
-    causes = [path for path in reverted if overlaps(path, changed)]
-    for earlier in update.dependents:
-        if overlaps(earlier.path, changed):
-            causes += earlier.causes
-    return tuple(causes)
+    def __init__(
+        self, resource_type: str, update: CompleteUpdate, live: Properties, result: EvaluatedResource | None
+    ) -> None:
+        self._type = resource_type
+        self._update = update
+        self._live = live
+        self._result = result
+        self._reverted = [
+            path
+            for name in sorted(update.desired.drifted)
+            for path in iter_differing_elements(
+                resource_type, live.get(name, ABSENT), update.desired.values.get(name, ABSENT), (name,)
+            )
+        ]
 
+    def apply(self, dependency: Dependency) -> None:
+        causes = self._find_causes(dependency)
+        if not (causes and dependency.is_triggered_by(self._update.desired.values, self._live)):
+            return
+        for path in self._split(dependency.paths):
+            if dependency.is_replaced:
+                self._update.replaced.append(path)
+            self._add(dependency, path, causes)
 
-def _add_dependent(
-    update: CompleteUpdate,
-    dependency: Dependency,
-    path: PropertyPath,
-    causes: tuple[PropertyPath, ...],
-    live: Properties,
-) -> None:
-    """Add to `update` the change that `dependency` requires in the field at `path`.
+    def _find_causes(self, dependency: Dependency) -> tuple[PropertyPath, ...]:
+        """Return the reverted paths that trigger a dependency, by changing a field that it lists in `on`.
 
-    Nothing is added if an earlier dependency or the revert itself already sets the field, or if its value
-    needs no change. A field that is removed, or that AWS sets itself, is also added to `update.omitted`.
-    """
-    desired = update.desired
-    value = dependency.value
-    if callable(value):
-        value = value(desired.values)
+        A path also counts if it changes that field indirectly, through an earlier dependent change. If
+        `dependency.on` is empty, every reverted path counts.
+        """
+        if not dependency.on:
+            return tuple(self._reverted)
+        desired = self._update.desired.values
+        changed = [p for p in self._split(dependency.on) if self._get(self._live, p) != self._get(desired, p)]
+        causes = [path for path in self._reverted if overlaps(path, changed)]
+        for earlier in self._update.dependents:
+            if overlaps(earlier.path, changed):
+                causes += earlier.causes
+        return tuple(causes)
 
-    before = get_value(live, path)
-    planned = get_value(desired.values, path)
-    is_repeated = any(dependent.path == path for dependent in update.dependents)
-    if is_repeated or (planned != before and not is_unset(planned)):
-        return
-    # The request leaves out a field that is removed, or that AWS sets itself.
-    if value is ABSENT or dependency.is_automatic:
-        update.omitted |= {".".join(map(str, path))}
-    # No change is needed if the field has the required value, or has none that could conflict.
-    if planned == value or (is_unset(planned) and not dependency.is_copy):
-        return
-    update.dependents.append(
-        Dependent(path=path, causes=causes, live=before, value=value, reason=dependency.reason)
-    )
-    if value is not UNKNOWN:
-        values = replace_value(desired.values, path, value)
-        update.desired = replace(desired, values=values, drifted=desired.drifted | {str(path[0])})
+    def _add(self, dependency: Dependency, path: PropertyPath, causes: tuple[PropertyPath, ...]) -> None:
+        """Add the change that `dependency` requires in the field at `path`.
 
+        Nothing is added if an earlier dependency or the revert itself already sets the field, or if its value
+        needs no change. A field that is removed, or that AWS sets itself, is also added to `omitted`.
+        """
+        update = self._update
+        desired = update.desired
+        before = self._get(self._live, path)
+        planned = self._get(desired.values, path)
+        is_repeated = any(dependent.path == path for dependent in update.dependents)
+        if is_repeated or (planned != before and not is_unset(planned)):
+            return
 
-def _split(dotted: str) -> PropertyPath:
-    return tuple(dotted.split("."))
+        value = dependency.value
+        reason = dependency.reason
+        if dependency.is_default:
+            companion = choose_companion(self._result, dependency, path)
+            if companion.refusal:
+                update.refusal = companion.refusal
+                return
+            value = companion.value
+            reason = f"{reason}. {companion.source}"
+        elif callable(value):
+            value = value(desired.values)
+
+        # The request leaves out a field that is removed, or that AWS sets itself.
+        if value is ABSENT or dependency.is_automatic:
+            update.omitted |= {".".join(map(str, path))}
+        # No change is needed if the field has the required value, or has none that could conflict.
+        if planned == value or (is_unset(planned) and not (dependency.is_copy or dependency.is_default)):
+            return
+        update.dependents.append(Dependent(path=path, causes=causes, live=before, value=value, reason=reason))
+        if value is not UNKNOWN:
+            values = replace_element(self._type, desired.values, path, value)
+            update.desired = replace(desired, values=values, drifted=desired.drifted | {str(path[0])})
+
+    def _split(self, paths: Iterable[str]) -> list[PropertyPath]:
+        return [split_path(self._type, path) for path in paths]
+
+    def _get(self, values: Properties, path: PropertyPath) -> Any:
+        return get_setting(self._type, values, path)
 
 
 def list_known_changes(dependents: Sequence[Dependent]) -> list[Difference]:

@@ -22,7 +22,7 @@ class Dependency:
     which the revert itself gives a value keeps that value.
 
     Attributes:
-        paths: Dotted paths of the dependent fields, without list indexes.
+        paths: Dotted paths of the dependent fields, without list indexes, or `Attributes.the.key`.
         on: Dotted paths of the fields whose change can cause the conflict. Empty for any change.
         when: Whether there is a conflict, given all properties after the revert.
         reason: A lower-case clause that follows "because".
@@ -31,6 +31,7 @@ class Dependency:
         is_automatic: Whether AWS sets `value` itself, so that it is not sent.
         is_replaced: Whether `on` takes over what the fields do, so that their change weakens nothing.
         is_copy: Whether AWS keeps the value of `on` in the field too, even if the field has none now.
+        is_default: Whether `value` is only AWS's default, over which a known value wins (see `needs`).
         evidence: Source of the rule (see `citations.py`).
     """
 
@@ -43,6 +44,7 @@ class Dependency:
     is_automatic: bool = False
     is_replaced: bool = False
     is_copy: bool = False
+    is_default: bool = False
     evidence: str
 
     def is_triggered_by(self, desired: Properties, live: Properties) -> bool:
@@ -84,6 +86,19 @@ def only_with(
         reason=f"it requires {name} {' or '.join(allowed)}".rstrip(),
         value=value,
         evidence=evidence,
+    )
+
+
+def needs(
+    path: str, *, on: str, when: Callable[[Properties], bool], default: Any, reason: str, evidence: str
+) -> Dependency:
+    """Declare a companion: a field that AWS hides or changes when `on` is edited, and does not restore.
+
+    It often has no finding of its own. A revert of `on` that meets `when` also writes its accepted, declared
+    or snapshot value, or else `default`.
+    """
+    return Dependency(
+        (path,), on=(on,), when=when, reason=reason, value=default, is_default=True, evidence=evidence
     )
 
 

@@ -16,6 +16,7 @@ from driftwarden.core.fallback import fall_back_to
 from driftwarden.core.findings import Kind
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.property_paths import get_value, overlaps, replace_value
+from driftwarden.properties.rules.couplings import list_coupled_paths, split_path
 from driftwarden.properties.rules.elements import get_property, replace_element
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
@@ -77,19 +78,19 @@ def _is_dependent(result: ReconciledResource, difference: Difference) -> bool:
     if declaration is None:
         return False
     live = result.compared.live or {}
+
+    def is_at(item: Difference, paths: Iterable[str]) -> bool:
+        return overlaps(item.path, [split_path(declaration.name, path) for path in paths])
+
     for dependency in declaration.dependencies:
-        if dependency.value is UNKNOWN or not _overlaps_dotted(difference, dependency.paths):
+        if dependency.value is UNKNOWN or not is_at(difference, dependency.paths):
             continue
-        for cause in (item for item in result.differences if _overlaps_dotted(item, dependency.on)):
+        for cause in (item for item in result.differences if is_at(item, dependency.on)):
             desired = _set_value(result.compared, live, cause, cause.expected)
             name = str(cause.path[0])
             if dependency.is_triggered_by(desired, live) and _is_writable(result.compared, name, desired):
                 return True
     return False
-
-
-def _overlaps_dotted(difference: Difference, paths: Iterable[str]) -> bool:
-    return overlaps(difference.path, [tuple(path.split(".")) for path in paths])
 
 
 def _is_undeclared_value(difference: Difference) -> bool:
@@ -158,14 +159,8 @@ def _list_targets(difference: Difference) -> list[Any]:
 
 def _iter_coupled(result: ReconciledResource, name: str) -> Iterator[Difference]:
     """Yield the changes of the other top-level properties that are reverted together with one."""
-    declaration = get_declaration(result.record.resource_type)
-    if declaration is None:
-        return
-    dependencies = [(*item.on, *item.paths) for item in declaration.dependencies if item.value is not UNKNOWN]
-    couplings = (*declaration.reverted_together, *dependencies)
-    groups = [{path.partition(".")[0] for path in paths} for paths in couplings]
-    names = {other for group in groups if name in group for other in group} - {name}
-    if names:
+    coupled = list_coupled_paths(result.record.resource_type, (name,), result.compared.live or {})
+    if names := {path[0] for path in coupled} - {name}:
         changes = (item for item in result.differences if item.kind not in (Kind.UNDECLARED, Kind.ADDITION))
         yield from (item for item in changes if item.path[0] in names)
 

@@ -17,13 +17,9 @@ from driftwarden.scan.evaluate.rule_candidate import RuleCandidate
 from driftwarden.severity.policies.elements import extract_statements
 
 
-def find_pinned_policy(candidate: RuleCandidate, rules: Iterable[IgnoreRule]) -> Acceptance | None:
-    """Return the policy that one of the rules pins at a difference's path, if any.
-
-    Each `accept` adds a rule, and nobody has accepted a mix of their statements. So only the rule with the
-    most live statements counts, or the last of several such rules.
-    """
-    pinned = [
+def list_pinned_values(candidate: RuleCandidate, rules: Iterable[IgnoreRule]) -> list[Acceptance]:
+    """Return the values that the rules pin at a difference's path."""
+    return [
         Acceptance(
             id=rule.suppression.by,
             path=candidate.difference.printed_path,
@@ -35,7 +31,15 @@ def find_pinned_policy(candidate: RuleCandidate, rules: Iterable[IgnoreRule]) ->
         for field, pattern in rule.conditions
         if not field and candidate.is_addressed(rule)
     ]
-    policies = [item for item in pinned if extract_statements(item.value)]
+
+
+def find_pinned_policy(candidate: RuleCandidate, rules: Iterable[IgnoreRule]) -> Acceptance | None:
+    """Return the policy that one of the rules pins at a difference's path, if any.
+
+    Each `accept` adds a rule, and nobody has accepted a mix of their statements. So only the rule with the
+    most live statements counts, or the last of several such rules.
+    """
+    policies = [item for item in list_pinned_values(candidate, rules) if extract_statements(item.value)]
     if not policies:
         return None
     live = extract_statements(candidate.live)

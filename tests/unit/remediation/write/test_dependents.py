@@ -8,7 +8,8 @@ import pytest
 
 from driftwarden.core.model import ABSENT
 from driftwarden.gate.messages.fields import build_plan_entries
-from driftwarden.properties.rules.elements import get_property
+from driftwarden.properties.rules.couplings import split_path
+from driftwarden.properties.rules.elements import get_property, has_pairs
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.remediation.text.plans import list_item_notes
 from driftwarden.remediation.write.dependents import add_dependents
@@ -68,8 +69,11 @@ def test_dependencies_name_schema_fields_and_a_source(spec: ResourceType) -> Non
     for dependency in spec.dependencies:
         assert dependency.evidence
         for path in (*dependency.paths, *dependency.on):
-            *parents, name = path.split(".")
-            shape = get_property(spec.name, tuple(parents)).shape
+            *parents, name = split_path(spec.name, path)
+            parent = get_property(spec.name, tuple(parents))
+            if has_pairs(parent):
+                continue  # The schema lists no attribute keys.
+            shape = parent.shape
             is_document = "object" in shape.json_types and not shape.properties
             is_only_in_api = name in LEGACY_CERTIFICATE_FIELDS or path == "DistributionConfig.Logging.Enabled"
             assert is_document or is_only_in_api or name in shape.properties, path
