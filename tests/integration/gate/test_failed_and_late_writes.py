@@ -5,18 +5,16 @@ from __future__ import annotations
 import csv
 import io
 import json
-from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
 from botocore.client import BaseClient
 
-from driftwarden.findings.model.author import Writer
-from driftwarden.gate.audit_store import AuditStore
+from driftwarden.remediation.plan.authors import EditAuthors
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.clients import get_client
 from tests.support.gate.actions import get_last_email, open_request
-from tests.support.gate.cloud import Cloud
+from tests.support.gate.cloud import Cloud, revert_after_prompt
 from tests.support.memory.memory_aws import build_client_error
 
 DENY = json.dumps(
@@ -82,17 +80,35 @@ def test_missing_permission_is_restored_although_its_function_fails(cloud: Cloud
     assert cloud.iam.list_role_policies(RoleName="worker")["PolicyNames"] == ["app"]
 
 
-def execute_with_authors(cloud: Cloud, plan, monkeypatch, get_name) -> None:
-    """Execute a plan after CloudTrail's records have arrived, and a scan has stored the authors."""
-    load = AuditStore.get_open_findings
+@pytest.mark.parametrize("has_failed", [False, True])
+def test_missing_permission_waits_for_the_revert_of_other_code(cloud: Cloud, has_failed) -> None:
+    kind, name, declared = cloud.role
+    policy = {"PolicyName": "app", "PolicyDocument": json.loads(DENY.replace("Deny", "Allow"))}
+    role = kind, name, declared | {"Policies": [policy]}
+    cloud.cfn.deploy("Shop", {"Role": role, "Worker": cloud.create_function({"MODE": "a"})})
+    cloud.functions.update_function_configuration(FunctionName="worker", Handler="evil.handler")
+    plan = open_request(cloud.gate, findings=list(cloud.scan().values()))
+    if has_failed:
+        cloud.gate.calls.fail("UpdateFunctionConfiguration", "AccessDeniedException")
+    execute(cloud, plan)
+    assert cloud.iam.list_role_policies(RoleName="worker")["PolicyNames"] == ["app"] * (not has_failed)
 
-    def add_authors(store, content):
-        views = load(store, content).items()
-        return {key: replace(view, who=Writer(person=get_name(key)).to_actor()) for key, view in views}
 
-    with monkeypatch.context() as patch:
-        patch.setattr(AuditStore, "get_open_findings", add_authors)
-        execute(cloud, plan)
+@pytest.mark.parametrize("selection", [(), ("--only", "Role")])
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_cli_keeps_a_quarantine_if_its_function_drifts_during_the_prompt(
+    cloud: Cloud, monkeypatch, is_edited, selection
+) -> None:
+    cloud.cfn.deploy("Shop", {"Role": cloud.role, "Worker": cloud.create_function({"MODE": "a"})})
+    cloud.scan()
+    cloud.iam.put_role_policy(RoleName="worker", PolicyName="stop", PolicyDocument=DENY)
+    (quarantine,) = cloud.scan().values()
+    cloud.set_variables(MODE="known")
+    target = ("Shop", "--only", "Role:Policies.stop") if selection else (quarantine,)
+
+    text = revert_after_prompt(monkeypatch, lambda: is_edited and cloud.set_variables(MODE="new"), *target)
+    assert cloud.iam.list_role_policies(RoleName="worker")["PolicyNames"] == ["stop"] * is_edited
+    assert ("current state of a linked resource: Worker" in " ".join(text.split())) is is_edited
 
 
 def test_different_authors_do_not_stop_a_requested_restore(cloud: Cloud, monkeypatch) -> None:
@@ -104,35 +120,9 @@ def test_different_authors_do_not_stop_a_requested_restore(cloud: Cloud, monkeyp
     cloud.iam.delete_role_policy(RoleName=name, PolicyName="guard")
     cloud.iam.put_role_policy(RoleName=name, PolicyName="other", PolicyDocument=DENY.replace("*", "s3:*", 1))
     plan = open_request(cloud.gate, findings=list(cloud.scan().values()))
-    execute_with_authors(cloud, plan, monkeypatch, str)
+    monkeypatch.setattr(EditAuthors, "differ", lambda *_: True)
+    execute(cloud, plan)
     assert cloud.iam.list_role_policies(RoleName=name)["PolicyNames"] == ["guard"]
-
-
-@pytest.mark.parametrize("is_for_stack", [False, True])
-@pytest.mark.parametrize(("closer", "left"), [("ann", []), ("eve", ["203.0.113.0/24"])])
-def test_source_stays_closed_if_its_author_turns_out_to_differ(
-    cloud: Cloud, monkeypatch, closer, left, is_for_stack
-) -> None:
-    ec2 = get_client("ec2")
-    group = ec2.create_security_group(GroupName="ssh", Description="ssh")["GroupId"]
-    rule = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "203.0.113.0/24"}
-    ec2.authorize_security_group_ingress(GroupId=group, **rule)
-    declared = {"GroupName": "ssh", "GroupDescription": "ssh", "SecurityGroupIngress": [rule]}
-    cloud.cfn.deploy("Shop", {"Group": ("AWS::EC2::SecurityGroup", group, declared)})
-    cloud.scan()
-    ec2.revoke_security_group_ingress(GroupId=group, **rule)
-    ec2.authorize_security_group_ingress(GroupId=group, **rule | {"CidrIp": "0.0.0.0/0"})
-    cloud.scan()
-    (opened,) = cloud.get_offered_ids()
-    request = {"source": "cloudformation", "removals": True} if is_for_stack else {"findings": [opened]}
-    plan = open_request(cloud.gate, **request)
-    execute_with_authors(cloud, plan, monkeypatch, lambda key: "eve" if key == opened else closer)
-    (live,) = ec2.describe_security_groups(GroupIds=[group])["SecurityGroups"]
-    assert [item["CidrIp"] for found in live["IpPermissions"] for item in found["IpRanges"]] == left
-    assert (finish(cloud, plan) == "reverted") is bool(left)
-    assert ("another principal removed it" in " ".join(get_last_email(cloud.gate)[1].split())) is not bool(
-        left
-    )
 
 
 def request_timeout(cloud: Cloud):

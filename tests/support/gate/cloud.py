@@ -7,6 +7,7 @@ import json
 import re
 import shlex
 import zipfile
+from collections.abc import Callable
 from typing import Any
 
 import boto3
@@ -14,6 +15,8 @@ import pytest
 from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 
+from driftwarden.cli.output.console import ConsoleOutput
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.cloudformation.account import STUBS, TRUST
 from tests.support.cloudformation.fake import FakeCloudFormation
 from tests.support.gate.actions import count_plan_lines, get_last_email
@@ -34,6 +37,20 @@ def find_command(text: str, verb: str) -> list[str]:
     match = re.search(rf"driftwarden ({verb} [^`\n]*)", text)
     assert match, text
     return shlex.split(match[1])
+
+
+def revert_after_prompt(
+    monkeypatch: pytest.MonkeyPatch, meanwhile: Callable[[], Any], *arguments: str
+) -> str:
+    """Run `drift --revert`, call `meanwhile` at its prompt, and agree. Return the output."""
+
+    def confirm(*_: Any) -> bool:
+        meanwhile()
+        return True
+
+    monkeypatch.setattr(ConsoleOutput, "confirm", confirm)
+    options = ("--source", "cloudformation", "--control-bucket", "control", "--reports-bucket", "reports")
+    return invoke_cli_without_capsys("drift", *arguments, "--revert", *options).output
 
 
 class Cloud:

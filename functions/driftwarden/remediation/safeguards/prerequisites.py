@@ -13,6 +13,7 @@ from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.safeguards.links import find_links
 from driftwarden.severity.reverts.leaf_concerns import METADATA_RULE
+from driftwarden.severity.reverts.revert_concerns import CODE_RULES
 
 
 def find_prerequisites(
@@ -45,8 +46,10 @@ def find_prerequisites(
             # One update has all writes of a resource, so two resources cannot each wait for the other.
             if (other, name) in waits or (other in marked and name in plain and name < other):
                 continue
+            # Code that nobody deployed must not get a permission back, even if its revert needs that.
+            has_other_code = any(first.rule in CODE_RULES for _, first in plain[other])
             for _, item in marked[name]:
-                if not _may_enable(context, name, item, other):
+                if has_other_code or not _may_enable(context, name, item, other):
                     earlier = (ItemKey(other, first.path_segments) for _, first in plain[other])
                     prerequisites.setdefault(ItemKey(name, item.path_segments), []).extend(earlier)
     return prerequisites
