@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 
 from scripts.synthesis import EXAMPLE, SynthesizedApp, synthesize
+from tests.support.infra.definitions import synthesize_gate
 from tests.support.infra.deploy_command import deploy
 from tests.support.workers import build_once
 
-__all__ = ["deploy"]
+__all__ = ["deploy", "synthesize_gate"]
 
 
 @pytest.fixture(scope="session")

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from driftwarden_cdk.scanner.event_pattern import FREQUENT_RUNTIME_OPERATIONS
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import collect_actions, find_by_prefix, find_statement
 from tests.support.scan.traffic import TRAFFIC
@@ -161,5 +160,7 @@ def test_cross_account_revert_role_is_ignored(write_config: ConfigWriter, tmp_pa
     assert json.loads(watcher["Environment"]["Variables"]["OWN_ROLES"]) == [f"{account}/w"]
 
 
-def test_event_rules_exclude_only_ordinary_traffic() -> None:
-    assert set(FREQUENT_RUNTIME_OPERATIONS) <= {action.split(":")[1] for action in TRAFFIC}
+def test_event_rules_exclude_only_ordinary_traffic(example: SynthesizedApp) -> None:
+    (rule,) = find_rules(example)
+    (excluded,) = rule["EventPattern"]["detail"]["eventName"]
+    assert set(excluded["anything-but"]) <= {action.split(":")[1] for action in TRAFFIC}

@@ -8,12 +8,8 @@ from typing import Any, Final
 import pytest
 
 from driftwarden.version import __version__
-from driftwarden_cdk.approval.definitions import (
-    WorkflowTargets,
-    build_decide_definition,
-    build_revert_definition,
-    build_run_definition,
-)
+from scripts.synthesis import SynthesizedApp
+from tests.support.infra.definitions import read_definitions
 from tests.support.paths import ROOT
 
 ARCHITECTURE: Final = (ROOT / "docs/contributing/architecture.md").read_text(encoding="utf-8")
@@ -24,14 +20,10 @@ ATTACKS: Final = re.findall(r"^\| .* \| `(test_\w+)` \|$", ATTACK_PAGE, re.MULTI
 ARROWS: Final = re.findall(r"^ +(\S+) --> (\S+?):?(?: .*)?$", DIAGRAM, re.MULTILINE)
 
 
-def build_definitions() -> list[dict[str, Any]]:
-    names = ("plan", "notify", "decide", "execute", "run", "remind")
-    functions = WorkflowTargets(partition="aws", **{name: name for name in names})
-    return [
-        build_revert_definition(functions),
-        build_run_definition(functions, approval_seconds=3600, four_eyes=True),
-        build_decide_definition(functions),
-    ]
+@pytest.fixture
+def machines(example: SynthesizedApp) -> list[dict[str, Any]]:
+    definitions = read_definitions(example)
+    return [definitions[name] for name in ("revert", "run", "decide")]
 
 
 def find_successors(states: dict[str, Any], name: str) -> set[str]:
@@ -44,20 +36,17 @@ def find_successors(states: dict[str, Any], name: str) -> set[str]:
     return (successors - choices).union(*(find_successors(states, choice) for choice in choices))
 
 
-def test_diagram_has_all_states() -> None:
+def test_diagram_has_all_states(machines: list[dict[str, Any]]) -> None:
     drawn = {name for arrow in ARROWS for name in arrow} - {"[*]"}
     states = {
-        name
-        for machine in build_definitions()
-        for name, state in machine["States"].items()
-        if state["Type"] != "Choice"
+        name for machine in machines for name, state in machine["States"].items() if state["Type"] != "Choice"
     }
     assert states - drawn == {"RecordDecision"}, "only the decide state machine is omitted"
     assert drawn <= states
 
 
-def test_diagram_transitions_exist() -> None:
-    states = {name: state for machine in build_definitions() for name, state in machine["States"].items()}
+def test_diagram_transitions_exist(machines: list[dict[str, Any]]) -> None:
+    states = {name: state for machine in machines for name, state in machine["States"].items()}
     starts = {"Plan", "Cancel", "WrongMachine"}
     opened = ("Open", "ScheduleReminder")
     unmatched = [

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from scripts.synthesis import EXAMPLE, SynthesizedApp, synthesize
+from tests.support.docs.guides import read_blocks
 from tests.support.infra.templates import build_config, to_list
 
 
@@ -34,6 +35,15 @@ def test_cfn_lint_finds_nothing(example: SynthesizedApp) -> None:
     for path in example.paths:
         actual = lint(path.read_text(), config=ManualArgs(regions=["us-east-1", "eu-central-1"]))
         assert [f"{path.name}: {match.rule.id} {match.message}" for match in actual] == []
+
+
+def test_cfn_lint_accepts_the_chat_template_of_the_guide() -> None:
+    from cfnlint.api import ManualArgs, lint  # Slow to import.
+
+    (commands,) = read_blocks("docs/guides/team-setup.md", "Connect Slack or Teams", "sh")
+    (template,) = re.findall(r"<<'END' &&\n(.*)^END$", commands, re.DOTALL | re.MULTILINE)
+    assert "AWS::Chatbot::SlackChannelConfiguration" in template
+    assert lint(template, config=ManualArgs(regions=["us-east-1"])) == []
 
 
 def test_synthesis_makes_no_aws_calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

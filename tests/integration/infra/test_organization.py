@@ -17,7 +17,6 @@ from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.deployment.lookup import has_own_name
 from driftwarden.fleet.settings import ScannerSettings
 from driftwarden_cdk.config.models import load_config
-from driftwarden_cdk.fleet.definition import FleetMachineProps, build_fleet_definition
 from driftwarden_cdk.iam.reads import READ_POLICY_NAME
 from driftwarden_cdk.organization.management_account import (
     MAX_BODY_BYTES,
@@ -28,6 +27,7 @@ from driftwarden_cdk.organization.management_account import (
 from driftwarden_cdk.shared.quotas import MAX_POLICIES_PER_ROLE
 from driftwarden_cdk.shared.stack import apply_condition
 from scripts.synthesis import SynthesizedApp, synthesize
+from tests.support.infra.definitions import read_definitions
 from tests.support.infra.emergency import assert_emergency_steps_apply
 from tests.support.infra.simulator import ALLOWED, EXPLICITLY_DENIED, REGION, Request, SimulatedRole
 
@@ -337,17 +337,8 @@ def test_overflow_policies_of_an_optional_role_are_optional_too(tmp_path: Path) 
     assert {resource.get("Condition") for resource in resources} == {"IsOn"}
 
 
-def test_each_step_of_a_sharded_run_gets_a_valid_event() -> None:
-    props = FleetMachineProps(
-        partition="aws",
-        coordinator_arn="coordinator",
-        scanner_arn="scanner",
-        coordinator_input={"fleet": {"name": "all"}},
-        fleet="all",
-        max_concurrency=20,
-        is_sharded=True,
-    )
-    states = build_fleet_definition(props)["States"]
+def test_each_step_of_a_sharded_run_gets_a_valid_event(app: SynthesizedApp) -> None:
+    states = read_definitions(app)["fleets-all"]["States"]
     values = {"run": "run-1", "started": "", "executionInput": {}, "shard": 1, "shards": [0, 1]}
     events, environment = [], FleetEnvironment.model_construct(settings={"all": ScannerSettings()})
     for task in (

@@ -10,11 +10,10 @@ from pathlib import Path
 import pytest
 from policy_sentry.querying.all import get_all_actions
 
-from driftwarden_cdk.config.grants import ReadGrants
-from driftwarden_cdk.iam.reads import allow_configured_reads
 from scripts.synthesis import SynthesizedApp, synthesize
 from tests.support.infra.templates import (
     UNLISTED_ACTIONS,
+    build_config,
     collect_actions,
     find_statement,
     get_access_level,
@@ -89,9 +88,11 @@ def test_reads_are_limited_to_stack_and_global_regions(example: SynthesizedApp) 
     assert condition == {"StringEquals": regions}
 
 
-def test_directory_bucket_sessions_are_read_only() -> None:
-    (statement,) = allow_configured_reads([ReadGrants(extra_read_actions=["s3express:CreateSession"])])
-    assert statement.conditions == {"StringEquals": {"s3express:SessionMode": "ReadOnly"}}
+def test_directory_bucket_sessions_are_read_only(write_config: Callable[[str], Path], tmp_path: Path) -> None:
+    config = write_config(build_config(1) + 'extra_read_actions = ["s3express:CreateSession"]\n')
+    statements = synthesize(config, tmp_path / "out").get_scanner_statements("Stack0")
+    conditions = [s["Condition"] for s in statements if "s3express:CreateSession" in to_list(s["Action"])]
+    assert conditions == [{"StringEquals": {"s3express:SessionMode": "ReadOnly"}}]
 
 
 @pytest.mark.parametrize("stack", STACKS)

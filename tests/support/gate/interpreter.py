@@ -27,17 +27,10 @@ from moto.stepfunctions.parser.asl.parse.preprocessor import Preprocessor
 from moto.stepfunctions.parser.asl.static_analyser import static_analyser
 from moto.stepfunctions.parser.backend import execution_worker
 
-from driftwarden_cdk.approval.definitions import (
-    WorkflowTargets,
-    build_decide_definition,
-    build_remind_definition,
-    build_revert_definition,
-    build_run_definition,
-)
+from tests.support.infra.definitions import Definitions
 
 ACCOUNT: Final = "123456789012"
 ROLE: Final = f"arn:aws:iam::{ACCOUNT}:role/machines"
-FUNCTIONS: Final = ("plan", "notify", "decide", "execute")
 _TIMEOUT_SECONDS: Final = 60.0
 
 Function = Callable[[dict[str, Any]], Any]
@@ -57,11 +50,9 @@ def build_machine_arn(name: str) -> str:
 
 
 class Interpreter:
-    """The four state machines. `functions` is keyed by FUNCTIONS; `calls` records the invoked steps."""
+    """The four state machines. `functions` has the names of `read_definitions`, and `calls` the steps."""
 
-    def __init__(
-        self, monkeypatch: pytest.MonkeyPatch, *, approval_seconds: int = 3600, four_eyes: bool = False
-    ) -> None:
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, definitions: Definitions) -> None:
         monkeypatch.setitem(default_user_config, "stepfunctions", {"execute_state_machine": True})
         monkeypatch.setattr(retrier, "time", SimpleNamespace(sleep=lambda seconds: None))
         monkeypatch.setattr(lambda_eval_utils, "_invoke_lambda_function", self._invoke)
@@ -74,7 +65,7 @@ class Interpreter:
         self.functions: dict[str, Function] = {}
         self.calls: list[str] = []
         self.client = boto3.client("stepfunctions")
-        for name, definition in _build_definitions(approval_seconds, four_eyes).items():
+        for name, definition in definitions.items():
             self.client.create_state_machine(
                 name=f"Driftwarden-{name}", definition=json.dumps(definition), roleArn=ROLE
             )
@@ -151,18 +142,3 @@ def _start_execution(
     env.stack.append(
         {"ExecutionArn": response["executionArn"], "StartDate": response["startDate"].isoformat()}
     )
-
-
-def _build_definitions(approval_seconds: int, four_eyes: bool) -> dict[str, Any]:
-    functions = WorkflowTargets(
-        partition="aws",
-        run=build_machine_arn("run"),
-        remind=build_machine_arn("remind"),
-        **{n: n for n in FUNCTIONS},
-    )
-    return {
-        "revert": build_revert_definition(functions),
-        "run": build_run_definition(functions, approval_seconds=approval_seconds, four_eyes=four_eyes),
-        "remind": build_remind_definition(functions, approval_seconds=approval_seconds),
-        "decide": build_decide_definition(functions),
-    }
