@@ -8,6 +8,7 @@ from typing import Final
 DEPLOYMENT_OUTPUT: Final = "DriftwardenDeployment"
 REPORTS_OUTPUT: Final = "ReportsBucket"
 CONTROL_OUTPUT: Final = "ControlBucket"
+KEY_OUTPUT: Final = "BucketKeyArn"
 ALERTS_OUTPUT: Final = "AlertsTopicArn"
 ALARMS_OUTPUT: Final = "AlarmsTopicArn"
 CHAT_OUTPUT: Final = "ChatTopicArn"

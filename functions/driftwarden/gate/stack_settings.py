@@ -56,6 +56,7 @@ class RevertibleStack:
     undeclared: UndeclaredMode
     redactor: Redactor
     load_memory: MemoryLoader | None = None
+    control_key_arn: str | None = None
 
     @property
     def _access_check(self) -> AccessCheck | None:
@@ -205,6 +206,7 @@ class RevertibleStack:
             state_prefix=self.state_prefix,
             control_bucket=self.control_bucket,
             control_clients=get_default_clients(),
+            control_key_arn=self.control_key_arn,
             ownership=OwnershipOptions(timeout=FUNCTION_TIMEOUT),
         )
 

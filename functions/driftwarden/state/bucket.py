@@ -10,11 +10,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
+from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from botocore.exceptions import BotoCoreError, ClientError
 
+from driftwarden.aws.bucket_encryption import build_encryption_params, read_encryption_params
 from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, get_error_code
 from driftwarden.aws.failures import log_failure
@@ -62,14 +64,20 @@ class _Version(NamedTuple):
 
 
 class StateBucket:
-    """Thread-safe access to the state bucket in its own region. S3 errors are raised as StateError."""
+    """Thread-safe access to the state bucket in its own region. S3 errors are raised as StateError.
 
-    def __init__(self, clients: Clients, name: str, *, owner_confirmed: bool = False) -> None:
+    `key_arn` is the key of a deployment's own bucket. Without it, the first write asks S3 for the setting.
+    """
+
+    def __init__(
+        self, clients: Clients, name: str, *, owner_confirmed: bool = False, key_arn: str | None = None
+    ) -> None:
         self.name = name
         self.region = clients.region
         self.warnings: tuple[str, ...] = ()
         self._clients = clients
         self._owner_confirmed = owner_confirmed
+        self._key_arn = key_arn
         self._bucket_params: dict[str, Any] = {"Bucket": name, "ExpectedBucketOwner": clients.account_id}
 
     def locate(self) -> bool:
@@ -169,7 +177,7 @@ class StateBucket:
         with self._translate_errors("PutObject", key):
             try:
                 response = self._single_attempt_client.put_object(
-                    **self._bucket_params, Key=key, Body=body, ContentType=content_type, **condition
+                    **self._put_params, Key=key, Body=body, ContentType=content_type, **condition
                 )
             except ClientError as error:
                 # S3 returns 404, not 412, for If-Match on a deleted object (PutObject reference).
@@ -202,6 +210,12 @@ class StateBucket:
             )
             log_failure(f"s3:{operation}", error)
             raise translate_s3_error(error, call) from error
+
+    @cached_property
+    def _put_params(self) -> dict[str, Any]:
+        if self._key_arn:
+            return self._bucket_params | build_encryption_params(self._key_arn)
+        return self._bucket_params | read_encryption_params(self._retrying_client, self._bucket_params)
 
     @property
     def _retrying_client(self) -> S3Client:
@@ -244,9 +258,9 @@ def find_bucket(clients: Clients, explicit: str | None) -> StateBucket:
     )
 
 
-def find_control_bucket(clients: Clients, name: str) -> StateBucket:
+def find_control_bucket(clients: Clients, name: str, key_arn: str | None) -> StateBucket:
     """Locate a control bucket with HeadBucket. Raises StateBucketNotFound if it does not exist."""
-    bucket = StateBucket(clients, name)
+    bucket = StateBucket(clients, name, key_arn=key_arn)
     if bucket.locate():
         return bucket
     raise StateBucketNotFound(f"The bucket {format_untrusted(name)} does not exist. Check its name.")

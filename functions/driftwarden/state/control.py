@@ -290,15 +290,18 @@ class ControlStore:
             raise StateError(f"{format_s3_uri(self.bucket.name, key)} {error}.") from None
 
 
-def open_control_store(clients: Clients, bucket: str | None, account: str = "") -> ControlStore:
+def open_control_store(
+    clients: Clients, bucket: str | None, account: str = "", *, key_arn: str | None = None
+) -> ControlStore:
     """Return the store in a control bucket, which is located on first use.
 
     Args:
         clients: Clients for the account that owns the bucket.
         bucket: Its name. If None, the store is empty.
         account: The account of the stacks. The rule file needs none.
+        key_arn: The deployment's key, if the bucket is its own. It saves a request before a write.
     """
     get_bucket = None
     if bucket:
-        get_bucket = cache(partial(find_control_bucket, clients, bucket))
+        get_bucket = cache(partial(find_control_bucket, clients, bucket, key_arn))
     return ControlStore(get_bucket, ControlKeys(account))

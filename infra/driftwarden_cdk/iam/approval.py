@@ -212,6 +212,8 @@ def build_lock_statements(stacks: Sequence[WatchedStack]) -> Iterator[iam.Policy
     if locks := list_lock_arns(stacks):
         statements.append(_allow(["s3:PutObject", "s3:DeleteObject"], locks))
         statements.append(_allow(["s3:PutObject"], list_unconfirmed_arns(stacks)))
+        buckets = sorted({get_state_bucket_arn(watched) for watched in _select_local_cdkd_stacks(stacks)})
+        statements.append(_allow(["s3:GetEncryptionConfiguration"], buckets))
     yield from compact_statements(statements, "Lock")
 
 

@@ -130,7 +130,7 @@ def _grant_state_locks(role: iam.Role, bucket_arns: Sequence[str]) -> None:
     unconfirmed = [get_state_unconfirmed_arn(bucket) for bucket in bucket_arns]
     controls = [f"{bucket}/*/_driftwarden/*" for bucket in bucket_arns]
     for sid, actions, resources in (
-        ("ListStateBucket", ["s3:ListBucket"], [*bucket_arns]),
+        ("ListStateBucket", ["s3:GetEncryptionConfiguration", "s3:ListBucket"], [*bucket_arns]),
         ("ReadControlObjects", ["s3:GetObject"], [*locks, *controls]),
         ("LockStacks", ["s3:PutObject", "s3:DeleteObject"], locks),
         ("RecordReverts", ["s3:PutObject"], unconfirmed),

@@ -153,7 +153,10 @@ class UserPolicies:
             f"{bucket}/{name}" for name in (keys.ignore_rules, keys.build_acceptances_key(ANY_STACK.ref))
         ]
         # The last valid version of the rule file stays in force.
-        self._allow(self._both, ["s3:ListBucket", "s3:ListBucketVersions"], [bucket])
+        listings = ["s3:ListBucket", "s3:ListBucketVersions"]
+        self._allow([self.viewers], listings, [bucket])
+        # A write repeats the bucket's encryption in its headers.
+        self._allow([self.responders], ["s3:GetEncryptionConfiguration", *listings], [bucket])
         self._allow(self._both, ["s3:GetObject", "s3:GetObjectVersion"], objects)
         self._allow([self.responders], ["s3:PutObject"], objects)
         if key:

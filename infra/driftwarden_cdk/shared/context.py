@@ -56,6 +56,7 @@ class DeploymentResources:
             DEPLOYED_ENV_VAR: "true",
             "REPORTS_BUCKET": self.reports.bucket_name,
             "REPORTS_BUCKET_OWNER": cdk.Aws.ACCOUNT_ID,
+            "BUCKET_KEY_ARN": self.key.key_arn,
         }
         if self.has_secrets:
             variables[HAS_SECRETS_ENV_VAR] = "true"

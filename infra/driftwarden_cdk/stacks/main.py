@@ -16,6 +16,7 @@ from driftwarden.core.deployment_outputs import (
     ALERTS_OUTPUT,
     CHAT_OUTPUT,
     CONTROL_OUTPUT,
+    KEY_OUTPUT,
     REPORTS_OUTPUT,
     URGENT_OUTPUT,
 )
@@ -109,6 +110,7 @@ def _create_deployment_resources(
             "Bucket with the reports, the snapshots and the record of findings.",
         ),
         (CONTROL_OUTPUT, common.control.bucket_name, "Bucket with the accepted values and the rule file."),
+        (KEY_OUTPUT, common.key.key_arn, "KMS key that encrypts both buckets."),
         (ALERTS_OUTPUT, common.alerts.topic_arn, "SNS topic for alerts about your stacks."),
         (
             URGENT_OUTPUT,

@@ -23,6 +23,7 @@ def set_memory_environment(monkeypatch: pytest.MonkeyPatch) -> None:
         "STATE_BUCKET": "state",
         "CDKD_STATE_BUCKET": "state",
         "REPORTS_BUCKET": "reports",
+        "BUCKET_KEY_ARN": f"arn:aws:kms:us-east-1:{ACCOUNT}:key/buckets",
         "DRIFTWARDEN_REPORTS_BUCKET": "reports",
         "CHANGES_QUEUE": "changes",
         "METRICS": "none",

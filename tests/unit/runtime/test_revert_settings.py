@@ -72,7 +72,16 @@ def test_roles(tables: Any, stack: StackId, reader: str | None, writer: str) -> 
         "other account": (FLEET, REMOTE, "does not allow"),
         "own account in a remote fleet": (fleet(role_arns=[READER]), SHOP, "does not allow"),
         "other unit": (fleet(**ORGANIZATION, units=[UNIT]), REMOTE, "does not allow"),
-        "unit without reverts": (fleet(**ORGANIZATION | {"revert_units": [UNIT]}), REMOTE, "does not allow"),
+        "unit without reverts": (
+            fleet(**ORGANIZATION | {"revert_units": [UNIT]}),
+            REMOTE,
+            f"request, or add the organizational unit of account {MEMBER} to revert_units",
+        ),
+        "organization without reverts": (
+            {"all": fleet(**ORGANIZATION | {"revert_units": []})["all"] | {"revert": False}},
+            REMOTE,
+            "set revert = true .* and add .* to revert_units",
+        ),
         "stack ARN": (
             FLEET,
             name_stack(f"arn:aws:cloudformation:us-east-1:{OWN}:stack/Shop/1"),

@@ -50,17 +50,24 @@ class IndexStorage:
     """
 
     def __init__(
-        self, clients: Clients, bucket_name: str, account: str, *, is_read_only: bool = False
+        self,
+        clients: Clients,
+        bucket_name: str,
+        account: str,
+        *,
+        key_arn: str | None = None,
+        is_read_only: bool = False,
     ) -> None:
         self._is_read_only = is_read_only
         self.bucket_name = bucket_name
         self._clients = clients
         self._account = account
+        self._key_arn = key_arn
         self._stored: dict[str, _StoredIndex] = {}
 
     @cached_property
     def _bucket(self) -> StateBucket:
-        return StateBucket(self._clients, self.bucket_name, owner_confirmed=True)
+        return StateBucket(self._clients, self.bucket_name, owner_confirmed=True, key_arn=self._key_arn)
 
     def load(self, location: str) -> IndexContent:
         """Return the stored content, which is empty if the object is missing or unusable."""

@@ -202,6 +202,7 @@ def _describe_other_writes(
     yield (
         f"reverts lock the stack: add s3:PutObject and s3:DeleteObject on {lock}. "
         f"To let scans confirm slow changes, add s3:PutObject on {unconfirmed} there. "
+        "If a policy demands an encryption header, add s3:GetEncryptionConfiguration on that bucket. "
         "If a revert sets a role, add iam:PassRole on that role"
     )
 
