@@ -6,8 +6,8 @@ import json
 import re
 import subprocess
 import time
-from collections.abc import Container
-from contextlib import suppress
+from collections.abc import Container, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -168,16 +168,32 @@ class Deployment:
                     raise
                 time.sleep(1)
 
+    @contextmanager
+    def lift_bucket_policy(self) -> Iterator[None]:
+        """Briefly remove the reports bucket's policy, which denies some objects even to administrators."""
+        s3, bucket = self._emulator.client("s3"), self.outputs["ReportsBucket"]
+        policy = s3.get_bucket_policy(Bucket=bucket)["Policy"]
+        s3.delete_bucket_policy(Bucket=bucket)
+        try:
+            yield
+        finally:
+            s3.put_bucket_policy(Bucket=bucket, Policy=policy)
+
+    def load_all_objects(self) -> dict[str, str]:
+        """Return the text of each object in the reports bucket, by key."""
+        s3, bucket = self._emulator.client("s3"), self.outputs["ReportsBucket"]
+        texts = {}
+        with self.lift_bucket_policy():
+            for page in s3.get_paginator("list_objects_v2").paginate(Bucket=bucket):
+                for key in (item["Key"] for item in page.get("Contents", ())):
+                    # A scheduled scan can delete its lease after the listing.
+                    with suppress(s3.exceptions.NoSuchKey):
+                        texts[key] = s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode()
+        return texts
+
     def dump_reports_bucket(self) -> str:
         """Return all objects in the reports bucket as one string."""
-        s3 = self._emulator.client("s3")
-        bucket = self.outputs["ReportsBucket"]
-        texts = []
-        for item in s3.list_objects_v2(Bucket=bucket).get("Contents", []):
-            # A scheduled scan can delete its lease after the listing.
-            with suppress(s3.exceptions.NoSuchKey):
-                texts.append(s3.get_object(Bucket=bucket, Key=item["Key"])["Body"].read().decode())
-        return "\n".join(texts)
+        return "\n".join(self.load_all_objects().values())
 
     def dump_logs(self) -> str:
         """Return the logs of all functions as one string."""

@@ -43,10 +43,12 @@ class Emulator:
     """MiniStack in a process group of its own, with its files in a temporary folder.
 
     With `enforce_iam`, leaving the context fails if IAM denied any request, even one whose error the caller
-    handled. A test that expects denials must collect them with `take_denials`.
+    handled. A test that expects denials must collect them with `take_denials`. `python` is the interpreter of
+    an environment with another version of MiniStack.
     """
 
-    def __init__(self, *, enforce_iam: bool = True) -> None:
+    def __init__(self, *, enforce_iam: bool = True, python: Path | None = None) -> None:
+        self._program = (python or PROGRAM[0], *PROGRAM[1:])
         self.folder = Path(tempfile.mkdtemp(prefix="driftwarden-emulator-"))
         self.port = _find_free_port()
         self.endpoint = f"http://127.0.0.1:{self.port}"
@@ -66,7 +68,7 @@ class Emulator:
     def __enter__(self) -> Emulator:
         with (self.folder / "emulator.log").open("wb") as log:
             self._process = subprocess.Popen(
-                PROGRAM,
+                self._program,
                 env={
                     # Its functions inherit these variables, and must not use the shell's endpoint or profile.
                     **_get_environment_without_aws(),

@@ -1,4 +1,4 @@
-"""Scan and revert listed and discovered stacks in another account, with IAM and the two-person check."""
+"""Scan and revert stacks in a listed account and in an organization, with IAM and the two-person check."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from urllib.parse import urlencode
 
 import pytest
 
-from scripts.emulator.assembly import create_stack
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
@@ -24,6 +23,15 @@ from tests.support.e2e.emergency import (
 )
 from tests.support.e2e.fleet import run_fleet
 from tests.support.e2e.gate import GateDriver
+from tests.support.e2e.guardrails import demand_encryption_header
+from tests.support.e2e.organization import (
+    ORGANIZATION,
+    PRODUCTION,
+    SANDBOX,
+    Organization,
+    deploy_template,
+    load_template,
+)
 from tests.support.e2e.two_people import TwoPersonGateDriver, get_user_arn
 from tests.support.e2e.ui import BROWSER, PERSONAL_ROLES, launch_browser
 from tests.support.e2e.ui_tasks import respond_in_browser
@@ -39,6 +47,7 @@ urgent_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:pager-inbox"]
 approval_subscriptions = ["arn:aws:sqs:{REGION}:{ACCOUNT}:approvers-inbox"]
 four_eyes = true
 personal_identities = ["{PERSONAL_ROLES}"]
+object_lock = "governance"
 
 [[stacks]]
 name = "Shop"
@@ -56,6 +65,7 @@ regions = ["{REGION}", "{OTHER_REGION}"]
 schedule = "rate(6 hours)"
 include = ["[!d]*"]
 unmanaged_resources = true
+forward_events = true
 revert = true
 
 [[fleets]]
@@ -63,6 +73,15 @@ name = "hub"
 regions = ["{REGION}"]
 include = ["Billing", "Mail"]
 revert = true
+
+[[fleets]]
+name = "organization"
+organization_id = "{ORGANIZATION}"
+regions = ["{REGION}"]
+include = ["Payroll"]
+forward_events = true
+revert = true
+revert_units = ["PRODUCTION_UNIT"]
 """
 BILLING: Final = (
     "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
@@ -71,19 +90,24 @@ BILLING: Final = (
 
 @pytest.fixture(scope="module")
 def gate() -> Iterator[GateDriver]:
-    """Deploy the hub and the member template. Only the member account has stacks, which have drifted."""
+    """Deploy the templates of the hub, an organization and `MEMBER`. Only that has stacks, which drifted."""
     with Emulator() as hub:
         member = hub.for_account(MEMBER)
         stacks = SampleStacks(member)
         stacks.build()
         deployment, assembly, config = Deployment(hub), hub.folder / "cdk.out", hub.folder / "config.toml"
-        config.write_text(CONFIGURATION)
+        organization = Organization.create(hub)
+        config.write_text(CONFIGURATION.replace("PRODUCTION_UNIT", organization.unit))
         deployment.synthesize(assembly, config)
         deployment.install(assembly)
-        (template,) = assembly.glob("assembly-member/*.template.json")
-        member.client("s3").create_bucket(Bucket="templates")
-        parameters = {"HubAccountId": ACCOUNT, "OrganizationId": "o-abcdefghij", "AllowReverts": "yes"}
-        create_stack(member, "driftwarden-member", template, "templates", **parameters)
+        organization.install(assembly)
+        parameters = {"HubAccountId": ACCOUNT, "OrganizationId": ORGANIZATION, "AllowReverts": "yes"}
+        deploy_template(member, "driftwarden-member", load_template(assembly, "member"), **parameters)
+        forwarding = load_template(assembly, "forwarding")
+        deploy_template(member, "driftwarden-events", forwarding, HubAccountId=ACCOUNT, HubRegion=REGION)
+        demand_encryption_header(member, f"cdkd-state-{MEMBER}")
+        for output in ("ReportsBucket", "ControlBucket"):
+            demand_encryption_header(hub, deployment.outputs[output])
         for edit in EDITS:
             edit.apply(member, stacks.get_physical_id(edit.stack, edit.logical_id))
         yield TwoPersonGateDriver(emulator=hub, deployment=deployment)
@@ -114,18 +138,16 @@ def test_drift_is_reported_and_reverted_after_approval(gate: GateDriver) -> None
     assert DATABASE_PASSWORD not in gate.deployment.dump_reports_bucket()
 
 
-def deploy_billing(emulator: Emulator) -> None:
-    emulator.client("cloudformation").create_stack(StackName="Billing", TemplateBody=BILLING)
+def deploy_billing(emulator: Emulator, name: str = "Billing") -> None:
+    emulator.client("cloudformation").create_stack(StackName=name, TemplateBody=BILLING)
     emulator.client("cloudformation").get_waiter("stack_create_complete").wait(
-        StackName="Billing", WaiterConfig={"Delay": 1}
+        StackName=name, WaiterConfig={"Delay": 1}
     )
 
 
 def edit_billing(emulator: Emulator) -> dict[str, Any]:
     """Change the queue's delay, and return the request's parameters as CloudTrail records them."""
-    stacks = emulator.client("cloudformation")
-    (queue,) = stacks.list_stack_resources(StackName="Billing")["StackResourceSummaries"]
-    url = queue["PhysicalResourceId"]
+    url = emulator.client("sqs").get_queue_url(QueueName="bills")["QueueUrl"]
     emulator.client("sqs").set_queue_attributes(QueueUrl=url, Attributes={"DelaySeconds": "9"})
     return {"queueUrl": url, "attributes": {"DelaySeconds": "9"}}
 
@@ -183,6 +205,37 @@ def test_stack_of_the_same_name_is_reverted_in_the_hub(gate: GateDriver) -> None
     assert get_delay(gate.emulator) == "1"
 
 
+def test_organization_is_discovered_alerted_through_a_forwarded_event_and_reverted(gate: GateDriver) -> None:
+    hub = gate.emulator
+    production, sandbox = hub.for_account(PRODUCTION), hub.for_account(SANDBOX)
+    for member in (production, sandbox):
+        deploy_billing(member, "Payroll")
+    edit_billing(sandbox)
+
+    run = run_fleet(hub, "organization", is_scheduled=True)
+
+    assert run["status"] == "SUCCEEDED", run
+    totals = json.loads(run["output"])["totals"]
+    assert (totals["stacks"], totals["notScanned"], totals["checked"]) == (2, 0, 2)
+    assert gate.load_document("fleets/organization/latest.json")["unreadable"] == []
+    assert SANDBOX in gate.deployment.wait_for_alerts({"Payroll"})["Payroll"].raw
+    assert "revert_units" in gate.request("Payroll", account=SANDBOX, source="cloudformation")["cause"]
+
+    parameters = edit_billing(production)
+    make_public(production, parameters["queueUrl"])
+    send_change_event(production, build_change_event("sqs", "SetQueueAttributes", parameters, PRODUCTION))
+    alert = gate.deployment.wait_for_alerts({"Payroll"})["Payroll"].body
+    assert (alert["account"], alert["severity"]) == (PRODUCTION, "critical")
+
+    revert = gate.open("Payroll", findings=[finding["id"] for finding in alert["findings"]])
+    gate.decide(revert, "approve")
+
+    assert gate.wait_for_execution(revert.execution)["status"] == "SUCCEEDED"
+    assert (get_delay(production), get_delay(sandbox)) == ("1", "9")
+    end = gate.deployment.wait_for_alerts({"Payroll"})["Payroll"]
+    assert (end.kind, end.body["account"]) == ("resolved", PRODUCTION)
+
+
 @pytest.mark.skipif(BROWSER is None, reason="Chromium is not installed")
 def test_edits_are_reverted_accepted_and_ignored_in_a_browser(gate: GateDriver) -> None:
     """This must precede `record_calls`, which gives each edit a second author."""
@@ -236,6 +289,20 @@ def test_administrator_in_no_stack_alerts_until_it_is_deleted(gate: GateDriver) 
     scan = gate.run_cli("scan", "no_stack")
     assert scan.status == 0, scan.output
     assert "the resource was deleted" in gate.deployment.wait_for_alerts({"no_stack"})["no_stack"].raw
+
+
+@pytest.mark.parametrize("output", ["ReportsBucket", "ControlBucket"])
+def test_objects_that_were_written_with_a_header_have_the_deployments_key(
+    gate: GateDriver, output: str
+) -> None:
+    s3, bucket = gate.emulator.client("s3"), gate.deployment.outputs[output]
+    (rule,) = s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
+    versions = s3.get_paginator("list_object_versions").paginate(Bucket=bucket).search("Versions")
+    with gate.deployment.lift_bucket_policy():
+        heads = [s3.head_object(Bucket=bucket, Key=v["Key"], VersionId=v["VersionId"]) for v in versions]
+    assert {(head["ServerSideEncryption"], head["SSEKMSKeyId"]) for head in heads} == {
+        ("aws:kms", rule["ApplyServerSideEncryptionByDefault"]["KMSMasterKeyID"])
+    }
 
 
 def test_doctor_sends_a_test_message_to_each_subscribed_topic(gate: GateDriver) -> None:

@@ -38,8 +38,12 @@ def build_change_event(
     }
 
 
-def send_change_event(emulator: Emulator, event: dict[str, Any], deployment: str = "Driftwarden") -> None:
-    """Send an event to the rule's target queue. Only AWS can put such an event on the bus."""
-    sqs = emulator.client("sqs")
-    url = sqs.get_queue_url(QueueName=f"{deployment}-changes")["QueueUrl"]
-    sqs.send_message(QueueUrl=url, MessageBody=json.dumps(event))
+def send_change_event(emulator: Emulator, event: dict[str, Any]) -> None:
+    """Put an event on the default bus of its account, as CloudTrail does. Only a rule takes it further."""
+    entry = {
+        "Source": event["source"],
+        "DetailType": event["detail-type"],
+        "Detail": json.dumps(event["detail"]),
+    }
+    client = emulator.for_account(event["account"], event["region"]).client("events")
+    assert client.put_events(Entries=[entry])["FailedEntryCount"] == 0

@@ -8,6 +8,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
+import pytest
+from botocore.exceptions import ClientError
+
 from driftwarden.gate.messages.approval_text import render_approval_text
 from driftwarden.gate.messages.outcome_text import render_outcome_text
 from scripts.emulator.deployment import Deployment, Notification
@@ -123,12 +126,17 @@ class GateDriver:
         return str(json.loads(response["Payload"].read())["errorMessage"])
 
     def forge(self, key: str, document: dict[str, Any]) -> None:
-        """Write an audit document directly. On AWS, the bucket policy denies this."""
+        """Write an audit document as an administrator, who must first remove the bucket policy."""
         s3, bucket = self.emulator.client("s3"), self.deployment.outputs["ReportsBucket"]
-        s3.put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
+        with pytest.raises(ClientError, match="explicit deny"):
+            s3.put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
+        assert [denial.action for denial in self.emulator.take_denials()] == ["s3:PutObject"]
+        with self.deployment.lift_bucket_policy():
+            s3.put_object(Bucket=bucket, Key=key, Body=json.dumps(document))
 
     def delete_forged(self, key: str) -> None:
-        self.emulator.client("s3").delete_object(Bucket=self.deployment.outputs["ReportsBucket"], Key=key)
+        with self.deployment.lift_bucket_policy():
+            self.emulator.client("s3").delete_object(Bucket=self.deployment.outputs["ReportsBucket"], Key=key)
 
     def start_unrequested_run(self, run: PendingRun) -> dict[str, Any]:
         """Start a run without a revert request, and describe it after its first call is rejected."""
@@ -164,12 +172,6 @@ class GateDriver:
         s3 = self.emulator.client("s3")
         found = s3.get_object(Bucket=self.deployment.outputs["ReportsBucket"], Key=key)
         return dict(json.loads(found["Body"].read()))
-
-    def load_all_objects(self) -> dict[str, str]:
-        s3, bucket = self.emulator.client("s3"), self.deployment.outputs["ReportsBucket"]
-        pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket)
-        keys = [item["Key"] for page in pages for item in page.get("Contents", [])]
-        return {key: s3.get_object(Bucket=bucket, Key=key)["Body"].read().decode() for key in keys}
 
     def dump_histories(self) -> str:
         """Return all execution histories as one string."""

@@ -84,7 +84,7 @@ def respond_to_alert(gate: GateDriver, deployment: str, queue: str) -> str:
     option = ("--deployment", deployment)
     gate.emulator.client("sqs").set_queue_attributes(QueueUrl=queue, Attributes={"DelaySeconds": "9"})
     event = build_change_event("sqs", "SetQueueAttributes", {"queueUrl": queue})
-    send_change_event(gate.emulator, event, deployment=deployment)
+    send_change_event(gate.emulator, event)
     alert = format_email(gate.deployment.wait_for_alerts({"Billing"})["Billing"].body)
     verbs = [command[0] for command in extract_commands(alert)]
     assert verbs == ["revert", "ui"]
