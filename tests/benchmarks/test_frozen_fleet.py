@@ -23,7 +23,7 @@ from tests.benchmarks.sizes import IS_FULL, choose
 from tests.support.e2e.fleet import run_fleet, synthesize_fleet
 from tests.support.infra.permissions_config import CONFIG
 from tests.support.infra.simulator import SimulatedRole
-from tests.support.recordings.folders import GOLDEN
+from tests.support.recordings.folders import FROZEN_EMULATOR, GOLDEN
 
 pytestmark = pytest.mark.skipif(not GOLDEN.is_dir(), reason="the recorded cases are not beside the checkout")
 
@@ -44,7 +44,7 @@ secrets = ["arn:aws:secretsmanager:us-east-1:000000000000:secret:RdsAuroraStack-
 @pytest.fixture
 def frozen(request: pytest.FixtureRequest) -> Iterator[Emulator]:
     """Start the frozen cloud and apply edit set a. An indirect parameter of True enforces IAM."""
-    emulator = Emulator(enforce_iam=getattr(request, "param", False))
+    emulator = Emulator(enforce_iam=getattr(request, "param", False), python=FROZEN_EMULATOR / "python")
     runpy.run_path(str(GOLDEN / "cloud.py"))["thaw"](emulator.folder, emulator.port, None)
     if not IS_FULL:
         for stack in emulator.folder.glob("s3/*/cdkd-state-*/cdkd/*"):

@@ -11,7 +11,6 @@ import sys
 from base64 import b64encode
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from importlib.util import find_spec
 from pathlib import Path
 from textwrap import indent
 from typing import Any
@@ -44,7 +43,6 @@ SIZES = "Mappings:\n  Sizes:\n    test:\n      Wait: 45\n    live:\n      Wait: 
 ARN = "arn:aws:sqs:us-east-1:123456789012:shop-dead"
 POLICY = "arn:aws:iam::aws:policy/AmazonSQSReadOnlyAccess"
 SSH = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
-needs_sam = pytest.mark.skipif(not find_spec("samtranslator"), reason="needs the extra `sam`")
 
 
 def declare(name: str, kind: str, *lines: str) -> str:
@@ -302,7 +300,7 @@ def test_added_rule_follows_the_declared_one(shop: Shop) -> None:
     assert yaml.safe_load(FILE.read_text())["Resources"]["Web"]["Properties"]["SecurityGroupIngress"] == rules
 
 
-@needs_sam
+@pytest.mark.sam
 def test_text_that_looks_like_another_type_stays_text(shop: Shop) -> None:
     head = SAM + "Globals:\n  Function:\n    Environment: {Variables: {LEVEL: info}}\n"
     shop.deploy(function("CodeUri: src/", kind="Serverless"), head=head)
@@ -313,7 +311,7 @@ def test_text_that_looks_like_another_type_stays_text(shop: Shop) -> None:
     assert worker["Properties"]["Environment"] == {"Variables": added}
 
 
-@needs_sam
+@pytest.mark.sam
 def test_web_function_with_local_code_does_not_stop_a_patch(shop: Shop) -> None:
     """The translator expands this type from version 1.115, and then rejects a local path."""
     lines = "FunctionName: site", "Runtime: nodejs24.x", "AuthType: IamAuth", "CodeUri: src/"
@@ -1008,7 +1006,7 @@ def test_predeploy_accepts_the_description_that_the_cdk_adds(
     assert [item["verdict"] for item in stack["findings"]] == [verdict]
 
 
-@needs_sam
+@pytest.mark.sam
 def test_sam_values_are_set_on_the_owner(shop: Shop) -> None:
     head = SAM + "Globals:\n  Function:\n    Timeout: 10\n    Environment: {Variables: {A: x, B: x}}\n"
     event = "Events:\n  Tick:\n    Type: Schedule\n    Properties:\n      Schedule: rate(1 day)"
@@ -1022,7 +1020,7 @@ def test_sam_values_are_set_on_the_owner(shop: Shop) -> None:
     }
 
 
-@needs_sam
+@pytest.mark.sam
 def test_literal_does_not_override_a_reference_in_sam_globals(shop: Shop) -> None:
     head = SAM + "Globals:\n  Function:\n    Environment: {Variables: {QUEUE: !Ref Dead}}\n"
     head += "    Tags: {queue: !Ref Dead}\n"
@@ -1032,7 +1030,7 @@ def test_literal_does_not_override_a_reference_in_sam_globals(shop: Shop) -> Non
     assert shop.refuse().count("the reference to Dead") == 2
 
 
-@needs_sam
+@pytest.mark.sam
 def test_sam_role_belongs_to_its_function_despite_a_similar_name(shop: Shop) -> None:
     worker = function("CodeUri: src", kind="Serverless")
     shop.deploy(worker, worker.replace("Worker", "WorkerR"), head=SAM)
@@ -1041,7 +1039,7 @@ def test_sam_role_belongs_to_its_function_despite_a_similar_name(shop: Shop) -> 
     assert shop.keep() == ["+Policies:", f"+- {POLICY}"]
 
 
-@needs_sam
+@pytest.mark.sam
 def test_sam_policy_template_is_refused(shop: Shop) -> None:
     policies = "Policies: [{SQSPollerPolicy: {QueueName: jobs}}]"
     shop.deploy(function("CodeUri: src/", policies, kind="Serverless"), head=SAM)
@@ -1051,7 +1049,7 @@ def test_sam_policy_template_is_refused(shop: Shop) -> None:
     assert "SAM policy template" in shop.refuse()
 
 
-@needs_sam
+@pytest.mark.sam
 def test_edit_that_would_move_a_sam_alias_is_refused(shop: Shop) -> None:
     worker = function("CodeUri: src/", "AutoPublishAlias: live", "MemorySize: 128", kind="Serverless")
     shop.deploy(worker, head=SAM)

@@ -27,11 +27,11 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from tests.support.cli.runner import invoke_cli, use_fake_credentials
 from tests.support.paths import ROOT, SHARED
-from tests.support.recordings.folders import CORPUS, GOLDEN, TOOLS
+from tests.support.recordings.folders import CORPUS, FROZEN_EMULATOR, GOLDEN, TOOLS
 from tests.support.sweeps import build_sampled_cases
 
 DRIFTWARDEN = Path(sys.executable).parent / "driftwarden"
-EMULATOR = ROOT / ".emulator" / "bin" / "ministack"
+EMULATOR = FROZEN_EMULATOR / "ministack"
 
 RECORDINGS = sorted((GOLDEN / "readers").glob("*.json"))
 DECLARED = tuple(sorted(declared.name for declared in list_types() if declared.has_reader))
