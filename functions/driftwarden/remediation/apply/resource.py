@@ -100,7 +100,7 @@ class ResourceReverter:
         return add_withheld(result, {format_path(path): reason for path, reason in withheld.items()})
 
     def _apply(self, job: RevertJob, scanned: EvaluatedResource) -> RevertResult:
-        """Send one update with the changes and the removed values, and then delete the added children."""
+        """Send one update with the changes and the removed values, and delete the added children."""
         try:
             work = Replanner(job, scanned, self.scanner, self.settings, self.check_access).plan()
         except PlanNotApplicable as error:
@@ -111,12 +111,19 @@ class ResourceReverter:
         if work.update is None:
             return self._finish_without_update(job, scanned, work.children)
 
+        self.writer.before_write(job.logical_id)
+        first = [child for child in work.children if child.precedes_update]
+        removed = self._remove_children(scanned.compared, first, job.build_result(RevertStatus.REVERTED))
         written = self.writer.write(job, scanned, work.update, work.removed_paths)
+        if removed.remaining:
+            written = written.add_note(removed.status, removed.reason)
+            written = replace(written, remaining=(*written.remaining, *removed.remaining))
         # Record now: if this update failed to restore a value, a child that may replace it must be kept.
         self.put_backs.record(written.logical_id, written.status, [item.path for item in written.remaining])
         blocked = self.put_backs.find_blocked(job.logical_id)
-        removable = [child for child in work.children if child.difference.printed_path not in blocked]
-        if removable:
+        later = (child for child in work.children if not child.precedes_update)
+        removable = [child for child in later if child.difference.printed_path not in blocked]
+        if first or removable:
             written = replace(written, was_refused=False)
         return self._remove_children(scanned.compared, removable, written)
 

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.keyed_lists import index_by
 from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.requests import build_request, serialize_value
 from driftwarden.remediation.write.update import UpdateContext
@@ -59,13 +60,19 @@ def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop)
 
 def _diff_elements(write: ListWrite, update: UpdateContext, path: str) -> tuple[list[Any], list[Any]]:
     if write.key:
-        return update.diff_entries(path, write.key)
+        changed, extra = update.diff_entries(path, write.key)
+        current = index_by(write.key, get_path(update.live, path))
+        return [_clear_fields(write, item, current.get(item[write.key], {})) for item in changed], extra
 
     desired = _get_elements(update.desired, path)
     live = _get_elements(update.live, path)
     missing = [element for element in desired if element not in live]
     unexpected = [element for element in live if element not in desired]
     return missing, unexpected
+
+
+def _clear_fields(write: ListWrite, desired: Mapping[str, Any], live: Mapping[str, Any]) -> dict[str, Any]:
+    return {**{name: value for name, value in write.cleared.items() if live.get(name)}, **desired}
 
 
 def _get_elements(properties: Mapping[str, Any], path: str) -> Any:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from operator import itemgetter
 from typing import Any
 
-from driftwarden.core.model import ABSENT
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.grouping import group_by
+from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.spec.attached_policies import build_optional_policy
 from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED
@@ -14,8 +17,9 @@ from driftwarden.resources.spec.converters import pick, tag_list
 from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -53,11 +57,83 @@ def _prefer_advanced_selectors(update: ResourceUpdate, request: dict[str, Any]) 
     return request
 
 
+def _pair_insights(selectors: Any) -> set[tuple[str, str]]:
+    """Return each insight type with each event category that it analyzes."""
+    return {
+        (selector.get("InsightType", ""), category)
+        for selector in list_or_empty(selectors)
+        for category in selector.get("EventCategories") or ["Management"]
+    }
+
+
+def _get_live_insights(update: CheckedUpdate) -> set[tuple[str, str]]:
+    return _pair_insights(update.get("insights", update.live.get("InsightSelectors")))
+
+
+def _get_desired_insights(update: CheckedUpdate) -> set[tuple[str, str]]:
+    if not update.differs("InsightSelectors"):
+        return _get_live_insights(update)  # The property can lack the categories.
+    return _pair_insights(update.get_desired("InsightSelectors"))
+
+
+def _ends_insights_first(update: CheckedUpdate) -> bool:
+    changes_selectors = update.drifted & {"AdvancedEventSelectors", "EventSelectors"}
+    return bool(changes_selectors and _get_live_insights(update) - _get_desired_insights(update))
+
+
+def _list_kept_insights(update: CheckedUpdate) -> list[dict[str, Any]]:
+    kept = group_by(sorted(_get_live_insights(update) & _get_desired_insights(update)), itemgetter(0))
+    return [
+        {"InsightType": kind, "EventCategories": [category for _, category in pairs]}
+        for kind, pairs in kept.items()
+    ]
+
+
+def _logs_data_events(trail: Properties) -> bool:
+    if advanced := get_list(trail, "AdvancedEventSelectors"):
+        fields = (field for selector in advanced for field in get_list(selector, "FieldSelectors"))
+        return any(
+            item.get("Field") == "eventCategory" and "Data" in get_list(item, "Equals") for item in fields
+        )
+    return any(get_list(selector, "DataResources") for selector in get_list(trail, "EventSelectors"))
+
+
+def _check_insights(update: CheckedUpdate) -> None:
+    analyzes_data = any(category == "Data" for _, category in _get_desired_insights(update))
+    if analyzes_data and not _logs_data_events(update.desired):
+        raise UpdateFailed(
+            "the trail would have Insights for data events, but log none, which CloudTrail rejects. Revert "
+            "the event selectors and InsightSelectors together, or first turn off Insights for data events"
+        )
+
+
 _UPDATE = Write("UpdateTrail", {"Name": "{id}"})
 # The log group and its role must be sent together.
 _DELIVER = Write("UpdateTrail", {"Name": "{id}"}, body=RequestBody.ALL_PROPERTIES)
-_SELECT = Write("PutEventSelectors", {"TrailName": "{id}"}, finalize_request=_prefer_advanced_selectors)
-_INSIGHTS = Write("PutInsightSelectors", {"TrailName": "{id}"})
+_SELECT = Write(
+    "PutEventSelectors",
+    {"TrailName": "{id}"},
+    check=_check_insights,
+    finalize_request=_prefer_advanced_selectors,
+)
+# Insights need the events that they analyze. So those that end are removed before the selectors change, and
+# new ones are added afterwards.
+_END_INSIGHTS = Write(
+    "PutInsightSelectors",
+    {"TrailName": "{id}"},
+    body=RequestBody.CUSTOM,
+    when=_ends_insights_first,
+    check=_check_insights,
+    finalize_request=lambda update, request: {**request, "InsightSelectors": _list_kept_insights(update)},
+)
+_INSIGHTS = Write(
+    "PutInsightSelectors",
+    {"TrailName": "{id}"},
+    when=lambda update: (
+        not _ends_insights_first(update) or not _get_desired_insights(update) <= _get_live_insights(update)
+    ),
+    check=_check_insights,
+)
 _START = Write(
     "StartLogging",
     {"Name": "{id}"},
@@ -165,7 +241,7 @@ TRAIL = ResourceType(
         "IncludeGlobalServiceEvents": Prop(empty=True, write=_UPDATE),
         "InsightSelectors": Prop(
             read=_read_insights,
-            write=_INSIGHTS,
+            write=(_END_INSIGHTS, _INSIGHTS),
             serialize=as_is,
             unset=[],
             never_defaulted=True,
@@ -216,7 +292,7 @@ TRAIL = ResourceType(
             "CloudWatchLogsLogGroupArn", paths=("CloudWatchLogsRoleArn",), value="", evidence=CDKD_PROVIDER
         ),
     ),
-    writes=(_UPDATE, _DELIVER, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),
+    writes=(_UPDATE, _DELIVER, _END_INSIGHTS, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),
 )
 
 _POLICY = build_optional_policy(

@@ -5,14 +5,15 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, convert_fields, iso_time, rename_fields
 from driftwarden.resources.spec.dependencies import Dependency, only_with
 from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
@@ -53,12 +54,23 @@ def _build_update_params(context: ResourceRead) -> Any:
     return {**schedule, "ActionAfterCompletion": after}
 
 
-def _has_started(schedule: Properties) -> bool:
-    start = iso_time(schedule.get("StartDate"))
-    return isinstance(start, str) and start < iso_time(datetime.now(UTC))
+def _is_past(date: Any) -> bool:
+    time = iso_time(date)
+    return isinstance(time, str) and time < iso_time(datetime.now(UTC))
 
 
-_SCHEDULE = Write("UpdateSchedule", _build_update_params, body=RequestBody.ALL_PROPERTIES)
+def _check_end_date(update: CheckedUpdate) -> None:
+    """Every request has the end date, even if it is unchanged."""
+    if _is_past(update.desired.get("EndDate")):
+        raise UpdateFailed(
+            "the schedule's EndDate would be in the past, which Scheduler rejects. To stop the schedule, "
+            "disable it. To keep it, change EndDate in the template, then deploy"
+        )
+
+
+_SCHEDULE = Write(
+    "UpdateSchedule", _build_update_params, body=RequestBody.ALL_PROPERTIES, check=_check_end_date
+)
 
 SCHEDULE = ResourceType(
     name="AWS::Scheduler::Schedule",
@@ -130,7 +142,7 @@ SCHEDULE = ResourceType(
         Dependency(
             ("StartDate",),
             on=(),
-            when=_has_started,
+            when=lambda schedule: _is_past(schedule.get("StartDate")),
             reason="Scheduler rejects an update with a start date in the past. Without a start date, a rate "
             "counts from the time of the update",
             evidence=ERROR_MESSAGE,

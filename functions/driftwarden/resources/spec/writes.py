@@ -130,6 +130,7 @@ class ListWrite:
         key: Field that identifies an element. By default, whole elements are compared.
         add_path: Dotted request field for an added element. By default, its fields are sent directly.
         remove_path: Request field for a removed element or its key. Defaults to `key`, then `add_path`.
+        cleared: The fields of an element that `add` keeps if omitted, with the value that clears each.
         batched: True to send all elements in one request, or the maximum number per request.
         check: Raises UpdateFailed if no request may be sent.
         already_removed_codes: Error codes that mean the element is already removed.
@@ -145,6 +146,7 @@ class ListWrite:
     key: str = ""
     add_path: str = ""
     remove_path: str = ""
+    cleared: Mapping[str, Any] = field(default_factory=dict)
     batched: bool | int = False
     check: Callable[[CheckedUpdate], None] | None = None
     already_removed_codes: tuple[str, ...] = ()

@@ -42,6 +42,12 @@ class Addition:
         """Whether the child awaits a confirmation, which gives it another path."""
         return bool(self.collection.is_pending and self.collection.is_pending(self.listed))
 
+    @property
+    def precedes_update(self) -> bool:
+        """Whether a revert removes the child before it updates the parent."""
+        removal = self.collection.removal
+        return not isinstance(removal, str) and removal.precedes_update
+
 
 @dataclass(frozen=True, eq=False, repr=False)
 class ScannedChildren:

@@ -180,14 +180,14 @@ def test_archiving_ends_before_elastic_throughput(run_update: RunUpdate) -> None
     assert [name for name, _ in list_writes(requests)] == ["PutLifecycleConfiguration", "UpdateFileSystem"]
 
 
-def test_second_factor_is_disabled_before_its_sender_is_removed(run_update: RunUpdate) -> None:
+def test_second_factor_is_disabled_before_its_sender_is_replaced(run_update: RunUpdate) -> None:
     live = {
         "UserPoolName": "p",
         "MfaConfiguration": "ON",
         "EnabledMfas": ["SMS_MFA"],
         "SmsConfiguration": {"SnsCallerArn": "r"},
     }
-    desired = {"MfaConfiguration": "OFF", "SmsConfiguration": {}}
+    desired = {"MfaConfiguration": "OFF", "SmsConfiguration": {"SnsCallerArn": "declared"}}
     requests = run_update(
         "AWS::Cognito::UserPool", "pool", live=live, desired=desired, main={"MfaConfiguration": "ON"}
     )

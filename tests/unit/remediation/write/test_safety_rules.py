@@ -122,6 +122,28 @@ UNSAFE: Final = (
     UnsafeUpdate(
         "RDS::DBInstance", "its cluster", {"DeletionProtection": True}, {"DBClusterIdentifier": "c"}
     ),
+    *(
+        UnsafeUpdate(f"{name}::DBCluster", "is stopped", {"DeletionProtection": True}, {"Status": "stopped"})
+        for name in ("RDS", "DocDB", "Neptune")
+    ),
+    UnsafeUpdate(
+        "CloudTrail::Trail",
+        "but log none",
+        {"InsightSelectors": [{"InsightType": "t", "EventCategories": ["Data"]}]},
+    ),
+    UnsafeUpdate(
+        "ElasticLoadBalancingV2::Listener", "trust store", {"MutualAuthentication": {"Mode": "verify"}}
+    ),
+    UnsafeUpdate(
+        "Events::EventBus",
+        "dead-letter",
+        {"DeadLetterConfig": {"Arn": ""}, "Description": "d"},
+        live={"DeadLetterConfig": {"Arn": "q"}},
+    ),
+    UnsafeUpdate(
+        "KMS::Key", "stays disabled", {"EnableKeyRotation": True, "Enabled": False}, live={"Enabled": False}
+    ),
+    UnsafeUpdate("Scheduler::Schedule", "in the past", {"EndDate": "2020-01-01T00:00:00Z"}),
     UnsafeUpdate("ElastiCache::CacheCluster", "pending", {"SnapshotRetentionLimit": 1}, PENDING),
     UnsafeUpdate("ApiGatewayV2::Stage", "has AutoDeploy", {"DeploymentId": "d", "AutoDeploy": True}),
     UnsafeUpdate("AutoScaling::AutoScalingGroup", "undo that scaling", {"DesiredCapacity": 1}),

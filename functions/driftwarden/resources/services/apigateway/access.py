@@ -37,7 +37,6 @@ ACCOUNT = ResourceType(
             empty="",
             write=_ACCOUNT,
             request_path="/cloudwatchRoleArn",
-            unset=ABSENT,
             warn="the logging role changes for every API in the region, including other stacks",
         )
     },

@@ -58,6 +58,16 @@ def _finalize_pool_request(update: ResourceUpdate, request: dict[str, Any]) -> d
 def _check_pool(update: CheckedUpdate) -> None:
     check_factors(update)
     _check_sender_key(update)
+    _check_sms_sender_stays(update)
+
+
+def _check_sms_sender_stays(update: CheckedUpdate) -> None:
+    senders = ("SmsConfiguration.SnsCallerArn", "SmsConfiguration.EumsSms")
+    if any(map(update.differs, senders)) and all(map(update.is_unset, senders)):
+        raise UpdateFailed(
+            "Cognito keeps the SMS role if an update omits it, and no value clears it. To stop the messages, "
+            "remove Cognito from the role's trust policy. Then accept the edit"
+        )
 
 
 def _check_sender_key(update: CheckedUpdate) -> None:

@@ -12,14 +12,16 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final, NamedTuple
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.spec.controllers import ControlledValue, get_setting
-from driftwarden.resources.spec.protocols import ResourceRead
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import RecordLookup
 
 DESCRIBE_REVISION: Final = Call("DescribeTaskDefinition", detects_deletion=False)
+_DELETED_CODES: Final = ("ClientException: Unable to describe task definition",)
 CODE_SOURCE: Final = "CodeSource"
 """A watched field. `scan/resource/releases.py` reads it only if the declared revision was deleted."""
 _TASK_DEFINITION: Final = "AWS::ECS::TaskDefinition"
@@ -47,12 +49,25 @@ class CodeSource(NamedTuple):
         return {"Repositories": repositories, "TaskRole": task_role, "ExecutionRole": execution_role}
 
 
+def check_active(update: CheckedUpdate) -> None:
+    """Fail if a service's expected revision was deregistered or deleted, because UpdateService rejects it."""
+    if update.is_unset("TaskDefinition"):
+        return
+    request = {"taskDefinition": update.get_desired("TaskDefinition")}
+    response = update.call_read(DESCRIBE_REVISION.operation, request, not_configured_codes=_DELETED_CODES)
+    if response is ABSENT or response.get("taskDefinition", {}).get("status", "ACTIVE") != "ACTIVE":
+        raise UpdateFailed(
+            "the expected task definition was deregistered, and ECS does not deploy such a revision. To "
+            "register a new one, change the task definition in the template, then deploy"
+        )
+
+
 def read_code_source(context: ResourceRead, revision: str) -> CodeSource | None:
     """Describe a revision, or return None if it was deleted. Raises ReadError."""
     response = context.call(
         DESCRIBE_REVISION.operation,
         {"taskDefinition": revision},
-        not_configured_codes=("ClientException: Unable to describe task definition",),
+        not_configured_codes=_DELETED_CODES,
     )
     if response is ABSENT:
         return None

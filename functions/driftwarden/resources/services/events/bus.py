@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.events.rule import NOT_FOUND_CODES
 from driftwarden.resources.spec.attached_policies import parse_statements
@@ -15,6 +16,7 @@ from driftwarden.resources.spec.converters import json_document, non_empty, pick
 from driftwarden.resources.spec.dependencies import mutually_exclusive
 from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.siblings import refers_to
@@ -25,8 +27,29 @@ from driftwarden.resources.spec.value_pairs import pair_grant, pair_sets
 from driftwarden.resources.spec.warnings import RevertWarning, sets_another_value
 from driftwarden.resources.spec.writes import RequestBody, TagWrite, Write
 
-# UpdateEventBus resets omitted fields to their defaults.
-_BUS = Write("UpdateEventBus", {"Name": "{id}"}, body=RequestBody.ALL_PROPERTIES)
+
+def _check_queue_stays(update: CheckedUpdate) -> None:
+    """Only an empty ARN removes the dead-letter queue, and botocore does not send one."""
+    if update.differs("DeadLetterConfig") and update.is_unset("DeadLetterConfig.Arn"):
+        raise UpdateFailed(
+            "EventBridge keeps a dead-letter queue that an update omits, and the AWS SDK cannot clear it. "
+            "Remove the queue from the bus in the console"
+        )
+
+
+def _drop_unchanged_blanks(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in request.items() if value != "" or update.differs(name)}
+
+
+# The reference says that a bus without KmsKeyIdentifier gets an AWS owned key, so unchanged values are
+# resent. Other omitted fields are kept, and an empty text clears one.
+_BUS = Write(
+    "UpdateEventBus",
+    {"Name": "{id}"},
+    body=RequestBody.ALL_PROPERTIES,
+    check=_check_queue_stays,
+    finalize_request=_drop_unchanged_blanks,
+)
 _PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
 _REMOVE_PERMISSION = Write(
     "RemovePermission",
@@ -157,12 +180,11 @@ EVENT_BUS = ParentType(
             unset=ABSENT,
             evidence=CDKD_READER,
         ),
-        "Description": Prop(empty="", write=_BUS, unset=ABSENT),
+        "Description": Prop(empty="", write=_BUS),
         "KmsKeyIdentifier": Prop(
             empty="",
             dependent_actions=KEY_USE,
             write=_BUS,
-            unset=ABSENT,
             warn=RevertWarning(
                 "senders and archives without access to the expected KMS key fail", sets_another_value
             ),

@@ -46,7 +46,9 @@ def _set_data_api(update: ResourceUpdate) -> None:
 
 
 _DATA_API: Final = CustomWrite(
-    _set_data_api, ("EnableHttpEndpoint", "DisableHttpEndpoint", "ModifyDBCluster")
+    _set_data_api,
+    ("EnableHttpEndpoint", "DisableHttpEndpoint", "ModifyDBCluster"),
+    check=modify.check_running,
 )
 _LOGS: Final = modify.build_log_exports_write("DBCluster")
 _TAGS: Final = common.build_tag_writes("DBClusterArn")

@@ -10,7 +10,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.dependencies import add_required_fields
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.warnings import (
     RevertWarning,
     becomes,
@@ -61,12 +61,17 @@ def build_immediate_write(kind: str, check: Callable[[CheckedUpdate], None] | No
     )
 
 
+def _build_storage_limit_request(read: ResourceRead) -> dict[str, Any]:
+    return {"DBInstanceIdentifier": read.id, "MaxAllocatedStorage": read.get("main.AllocatedStorage")}
+
+
 def _check_settings(check: Callable[[CheckedUpdate], None] | None, update: CheckedUpdate) -> None:
     """Run a type's own check, and refuse the settings that a continuous backup of AWS Backup controls.
 
     RDS then rejects any other value (crossplane-contrib/provider-aws#1356, and for clusters
     hashicorp/terraform-provider-aws#33465).
     """
+    check_running(update)
     if check:
         check(update)
     changes_backups = update.drifted & {"BackupRetentionPeriod", "PreferredBackupWindow"}
@@ -74,6 +79,14 @@ def _check_settings(check: Callable[[CheckedUpdate], None] | None, update: Check
         raise UpdateFailed(
             "AWS Backup manages the retention and the backup window of this database, so RDS rejects other "
             "values. Change the backup plan instead"
+        )
+
+
+def check_running(update: CheckedUpdate) -> None:
+    """Fail if the instance or cluster is stopped. Only its tags can change then."""
+    if update.drifted - {"Tags"} and _get_status(update) in {"stopped", "stopping"}:
+        raise UpdateFailed(
+            "the database is stopped, and RDS does not modify a stopped database. Start it, and revert again"
         )
 
 
@@ -86,6 +99,7 @@ def build_log_exports_write(kind: str) -> ListWrite:
         {f"{kind}Identifier": "{id}"},
         add_path=f"{change}.EnableLogTypes",
         remove_path=f"{change}.DisableLogTypes",
+        check=check_running,
     )
 
 
@@ -94,9 +108,12 @@ def build_log_exports_prop(write: ListWrite) -> Prop:
     return Prop(response_path="EnabledCloudwatchLogsExports", write=write, warn=LOG_EXPORT_WARNING)
 
 
+def _get_status(update: CheckedUpdate) -> Any:
+    return update.get("main.DBInstanceStatus", update.get("main.Status", ""))
+
+
 def _is_available(update: ResourceUpdate) -> bool:
-    status = update.get("main.DBInstanceStatus", update.get("main.Status", ""))
-    return status in {"available", "storage-optimization"}
+    return _get_status(update) in {"available", "storage-optimization"}
 
 
 def check_no_pending_changes(update: CheckedUpdate) -> None:
@@ -109,6 +126,11 @@ def _list_pending_changes(update: CheckedUpdate) -> list[str]:
     values: Mapping[str, Any] = update.get("main.PendingModifiedValues", {})
     return sorted(name for name, value in values.items() if value)
 
+
+END_STORAGE_AUTOSCALING: Final = Write(
+    "ModifyDBInstance", _build_storage_limit_request, check=check_running, wait_until=_is_available
+)
+"""RDS removes a storage limit that equals the allocation (RDS User Guide, "Storage autoscaling")."""
 
 UNSET_REFUSAL: Final = RevertWarning(
     "the revert would unset the value, but it cannot be unset", becomes_empty

@@ -49,6 +49,10 @@ def _set_by_id(update: ResourceUpdate) -> None:
 def _set_tags(update: ResourceUpdate) -> None:
     """Replace the tag set, keeping AWS system tags as S3 requires."""
     changed, extra = update.diff_tags()
+    # These requests work in either state, so it does not matter whether a change of ABAC has taken effect.
+    if "Enabled" in update.get_values("AbacStatus"):
+        _set_tags_under_abac(update, changed, extra)
+        return
     stale_keys = {*changed, *extra}
     tags = [tag for tag in update.get("tags", []) if tag["Key"] not in stale_keys]
     tags += [{"Key": key, "Value": value} for key, value in sorted(changed.items())]
@@ -56,6 +60,16 @@ def _set_tags(update: ResourceUpdate) -> None:
         update.call("PutBucketTagging", {**update.fill(OWN_BUCKET), "Tagging": {"TagSet": tags}})
     else:
         update.call("DeleteBucketTagging", update.fill(OWN_BUCKET))
+
+
+def _set_tags_under_abac(update: ResourceUpdate, changed: Mapping[str, str], extra: list[str]) -> None:
+    """A bucket with attribute-based access control rejects PutBucketTagging and DeleteBucketTagging."""
+    bucket = {"AccountId": update.account, "ResourceArn": update.fill("arn:{partition}:s3:::{id}")}
+    if extra:
+        update.call("UntagResource", {**bucket, "TagKeys": extra})
+    if changed:
+        tags = [{"Key": key, "Value": value} for key, value in sorted(changed.items())]
+        update.call("TagResource", {**bucket, "Tags": tags})
 
 
 def _enables_versioning(update: CheckedUpdate) -> bool:
@@ -119,7 +133,10 @@ BY_ID: Final = CustomWrite(
 )
 TAGS: Final = CustomWrite(
     _set_tags,
-    tuple(Write(f"{verb}BucketTagging", action="s3:PutBucketTagging") for verb in ("Put", "Delete")),
+    (
+        *(Write(f"{verb}BucketTagging", action="s3:PutBucketTagging") for verb in ("Put", "Delete")),
+        *(Write(name, service="s3control", action=f"s3:{name}") for name in ("TagResource", "UntagResource")),
+    ),
 )
 VERSIONING_OFF: Final = Write(
     "PutBucketVersioning",
