@@ -13,9 +13,11 @@ from moto import mock_aws
 from pydantic import Field
 
 from driftwarden.aws.clients import Clients
+from driftwarden.core.property_paths import map_leaves
 from driftwarden.read.access import ReadAccess
 from driftwarden.read.api import read_resource
 from driftwarden.read.quotas import RateLimiter
+from driftwarden.resources.registry import find_service_reader
 from tests.support.cases.loading import Case
 from tests.support.cli.cdkd_account import BUCKET, REGION, build_row, put_state
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys, use_fake_credentials
@@ -42,7 +44,8 @@ class RevertCase(Case):
             CloudFormation stack without a snapshot.
         rejections: By operation, the error codes with which AWS answers its first requests.
         options: More options of the command.
-        requests: Every write in order, as `{Operation: parameters}`. `UpdateResource` has only the patch.
+        requests: Every write in order, as `{Operation: parameters}`. `UpdateResource` has only the patch,
+            and a policy is parsed.
         says: A part of the output, such as the reason for a refusal.
         status: The exit status.
     """
@@ -108,14 +111,15 @@ class CaseAccount:
         access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
         capture = assert_live(read_resource(record, access, {record.logical_id: record}))
         get_client("s3").create_bucket(Bucket=BUCKET)
-        put_state({"It": build_row(*resource) | {"observedProperties": capture}})
+        provider = "sdk" if find_service_reader(case.resource_type) else "cc-api"
+        put_state({"It": build_row(*resource) | {"observedProperties": capture, "provisionedBy": provider}})
         return "--state-bucket", BUCKET
 
     def _respond(self, operation: str, params: dict[str, Any]) -> Any:
         if operation == "UpdateResource":
             params = json.loads(params["PatchDocument"])
         if not operation.startswith(_READS):
-            self.requests.append({operation: params})
+            self.requests.append({operation: map_leaves(params, _parse_policy)})
             if codes := self._rejections.get(operation):
                 return build_client_error(codes.pop(0), operation)
             self._responses = self._case.responses
@@ -128,6 +132,12 @@ class CaseAccount:
         if operation == "UpdateResource":
             return _PATCHED
         return response
+
+
+def _parse_policy(value: Any) -> Any:
+    if isinstance(value, str) and '"Statement"' in value:
+        return json.loads(value)
+    return value
 
 
 def _apply_edit(responses: Mapping[str, Any], edit: Mapping[str, Any]) -> dict[str, Any]:

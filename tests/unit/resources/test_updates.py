@@ -14,7 +14,6 @@ NO_UPDATE: Final = {
     "AWS::BedrockAgentCore::Browser": "the service has no update operation",
     "AWS::BedrockAgentCore::CodeInterpreter": "the service has no update operation",
     "AWS::CloudFormation::WaitConditionHandle": "a presigned URL without properties",
-    "AWS::EC2::NetworkAclEntry": "Cloud Control cannot read it, no requests declared",
     "AWS::EC2::SubnetNetworkAclAssociation": "all properties are create-only",
     "AWS::EC2::SubnetRouteTableAssociation": "all properties are create-only",
     "AWS::EC2::VPCGatewayAttachment": "a change requires detaching the gateway",

@@ -65,7 +65,11 @@ class ModelValidator:
                 return value
             # An empty list element or map entry is data, not an unset field.
             is_entry = path[-1] == WILDCARD and value is not None
-            if value not in _EMPTY_VALUES or is_entry:
+            if is_entry:
+                return value
+            if self._is_emptied(path, shape, value):
+                return ABSENT
+            if value not in _EMPTY_VALUES:
                 return value
             is_invalid = list_missing_fields(value, shape) or list_violated_keywords(value, shape)
             if is_invalid or path in self._rejected_if_empty:
@@ -73,6 +77,13 @@ class ModelValidator:
             return value
 
         return dict(map_schema_nodes(model, self._schema.root, (), remove))
+
+    def _is_emptied(self, path: SchemaPath, shape: Shape, value: Any) -> bool:
+        """Return whether a revert left an object with only empty lists, although one needs an element."""
+        if not isinstance(value, dict) or repr(value) in self._returned[path]:
+            return False
+        has_only_empty_lists = all(item == [] for item in value.values())
+        return has_only_empty_lists and any(shape.get_field(name).get_limit("minItems") for name in value)
 
     def find_problems(self, model: Model) -> dict[str, str]:
         """Return, by top-level name, why AWS would reject the model. No value is quoted."""

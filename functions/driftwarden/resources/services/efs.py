@@ -45,6 +45,13 @@ def _is_deleted(child: Child, _: ChildRead) -> bool:
     return is_deleted_status(child.get("LifeCycleState"))
 
 
+def _add_declared_bypass(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Skip the lockout check if the template does, because EFS would reject the template's policy."""
+    if update.get("props.BypassPolicyLockoutSafetyCheck") in (True, "true"):
+        return {**request, "BypassPolicyLockoutSafetyCheck": True}
+    return request
+
+
 def _split_transitions(policies: list[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Put each transition in its own entry, as PutLifecycleConfiguration requires."""
     return [{name: value} for policy in policies for name, value in policy.items()]
@@ -62,7 +69,9 @@ _LIFECYCLE_FIRST = Write(
 )
 _LIFECYCLE_CONFIGURATION = replace(_LIFECYCLE_FIRST, when=lambda update: not _leaves_elastic_mode(update))
 _BACKUP_POLICY = Write("PutBackupPolicy", {"FileSystemId": "{id}"})
-_FILE_SYSTEM_POLICY = Write("PutFileSystemPolicy", {"FileSystemId": "{id}"})
+_FILE_SYSTEM_POLICY = Write(
+    "PutFileSystemPolicy", {"FileSystemId": "{id}"}, finalize_request=_add_declared_bypass
+)
 _FILE_SYSTEM_PROTECTION = Write("UpdateFileSystemProtection", {"FileSystemId": "{id}"})
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceId": "{id}"})
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
-from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_list
 from driftwarden.resources.spec.prop import Prop
@@ -15,6 +15,7 @@ from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, changes_from
 from driftwarden.resources.spec.watched import WatchedField
 
@@ -165,6 +166,31 @@ def _build_backup_mode(permanent: str, initial_value: Any = ABSENT) -> Prop:
     )
 
 
+def _build_reset_values() -> dict[str, Any]:
+    """Return the values that clear a destination's settings, because UpdateDestination keeps omitted ones."""
+    s3, extended = "S3DestinationConfiguration", "ExtendedS3DestinationConfiguration"
+    kinds = (*_DESTINATIONS, "Iceberg", "Snowflake")
+    others = [f"{kind}DestinationConfiguration" for kind in kinds if not kind.endswith("S3")]
+    buckets = (
+        s3,
+        extended,
+        f"{extended}.S3BackupConfiguration",
+        *(f"{name}.S3Configuration" for name in others),
+    )
+    blocks = (
+        f"{extended}.DataFormatConversionConfiguration",
+        *(f"{name}.CloudWatchLoggingOptions" for name in (*buckets, *others)),
+        *(f"{name}.ProcessingConfiguration" for name in (extended, *others)),
+    )
+
+    values: dict[str, Any] = {}
+    for bucket in buckets:
+        values |= {f"{bucket}.ErrorOutputPrefix": "", f"{bucket}.Prefix": ""}
+    for block in blocks:
+        values |= {block: {"Enabled": False}, f"{block}.Enabled": False}
+    return values
+
+
 DELIVERY_STREAM = ResourceType(
     name="AWS::KinesisFirehose::DeliveryStream",
     attributes={"Arn": build_arn_template("firehose", "deliverystream/{id}")},
@@ -225,6 +251,13 @@ DELIVERY_STREAM = ResourceType(
             inherited_from=("S3DestinationConfiguration",),
             evidence=TEMPLATE_REFERENCE,
         ),
+        "ExtendedS3DestinationConfiguration.DynamicPartitioningConfiguration.Enabled": Prop(
+            refuse=RevertWarning(
+                "dynamic partitioning can only be turned on or off when the stream is created",
+                lambda desired, live: (desired in (True, "true")) != (live in (True, "true")),
+            ),
+            evidence=ERROR_MESSAGE,
+        ),
         f"ExtendedS3{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "ExtendedS3DestinationConfiguration.S3BackupConfiguration": _BACKUP_CONFIGURATION,
         "ExtendedS3DestinationConfiguration.S3BackupMode": _build_backup_mode("Enabled", "Disabled"),
@@ -251,4 +284,5 @@ DELIVERY_STREAM = ResourceType(
         "Tags": Prop(tag_list, response_path="tags", empty=[]),
     },
     writes=(CLOUD_CONTROL_WRITE,),
+    update_handler=UpdateHandler(reset_values=_build_reset_values(), evidence="UpdateDestination reference"),
 )

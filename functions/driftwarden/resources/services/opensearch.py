@@ -6,7 +6,7 @@ from typing import Any
 
 from driftwarden.core.model import UNKNOWN, Properties
 from driftwarden.core.property_paths import iter_fields
-from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT, RECORDED
+from driftwarden.resources.spec.citations import CDKD_PROVIDER, ERROR_MESSAGE, LIVE_REVERT, RECORDED
 from driftwarden.resources.spec.converters import json_document
 from driftwarden.resources.spec.pending import PendingValues
 from driftwarden.resources.spec.prop import Prop
@@ -15,6 +15,7 @@ from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import Model, UpdateHandler, drop_fields
+from driftwarden.resources.spec.warnings import RevertWarning, changes_from
 
 
 def _drop_rejected_options(model: Model, stored: Properties) -> None:
@@ -56,6 +57,12 @@ ELASTICSEARCH_DOMAIN = ResourceType(
     update_policies={"ElasticsearchVersion": "EnableVersionUpgrade"},
 )
 
+
+def _build_permanent_switch(feature: str) -> Prop:
+    refusal = RevertWarning(f"{feature} cannot be turned off once a domain has it", changes_from(True))
+    return Prop(refuse=refusal, evidence=ERROR_MESSAGE)
+
+
 DOMAIN = ResourceType(
     name="AWS::OpenSearchService::Domain",
     pending=_build_pending_values("opensearch", "DescribeDomain"),
@@ -63,17 +70,23 @@ DOMAIN = ResourceType(
     attributes={"Arn": build_arn_template("es", "domain/{id}"), "DomainArn": "{attrs.Arn}"},
     properties={
         "AdvancedOptions": Prop(initial_value=UNKNOWN, evidence=RECORDED),
+        "AdvancedSecurityOptions.Enabled": _build_permanent_switch("fine-grained access control"),
         "ClusterConfig.DedicatedMasterEnabled": Prop(initial_value=False, evidence=RECORDED),
         "ClusterConfig.WarmEnabled": Prop(initial_value=False, evidence=RECORDED),
         "ClusterConfig.ZoneAwarenessEnabled": Prop(initial_value=False, evidence=RECORDED),
         "CognitoOptions.Enabled": Prop(initial_value=False, evidence=RECORDED),
         "DomainEndpointOptions.CustomEndpointEnabled": Prop(initial_value=False, evidence=RECORDED),
-        "IPAddressType": Prop(initial_value="ipv4", evidence=RECORDED),
+        "EncryptionAtRestOptions.Enabled": _build_permanent_switch("encryption at rest"),
+        "IPAddressType": Prop(
+            initial_value="ipv4",
+            refuse=RevertWarning("a dual-stack domain cannot return to IPv4", changes_from("dualstack")),
+            evidence=f"{RECORDED}; UpdateDomainConfig reference",
+        ),
+        "NodeToNodeEncryptionOptions.Enabled": _build_permanent_switch("node-to-node encryption"),
     },
     update_handler=UpdateHandler(
         not_resent=("AdvancedSecurityOptions.MasterUserOptions",),
         finalize_model=_drop_rejected_options,
-        reset_values={"IPAddressType": "ipv4"},
         unlisted_actions=("es:UpdateDomainConfig",),  # UpgradeDomain changes only the version.
         evidence=f"MasterUserOptions reference: it sets the password; AIMLOptions: {CDKD_PROVIDER}; "
         f"the rest: {LIVE_REVERT}",

@@ -7,6 +7,7 @@ from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.supplement import build_object_reader
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.update_handler import UpdateHandler
 
 _PARAMETERS = Prop(
     refuse="Cloud Control cannot read a pipe's parameters. Restore them with `aws pipes update-pipe`"
@@ -45,4 +46,12 @@ PIPE = ResourceType(
             never_defaulted=True, evidence="PipeTargetParameters reference"
         ),
     },
+    update_handler=UpdateHandler(
+        reset_values={
+            "Description": "",
+            "EnrichmentParameters": {"InputTemplate": ""},
+            "EnrichmentParameters.InputTemplate": "",
+        },
+        evidence="UpdatePipe reference: it keeps what a request omits",
+    ),
 )

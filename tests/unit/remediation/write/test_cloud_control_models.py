@@ -414,7 +414,12 @@ def test_declared_handler_facts_match_the_schema(spec: ResourceType) -> None:
     for name in handler.service_properties:
         assert spec.properties[name].writes
     for name, value in handler.reset_values.items():
-        assert name in schema.root.properties
+        shape = schema.root
+        for field in name.split("."):
+            assert field in shape.properties, name
+            shape = shape.get_field(field)
+        if "." in name:
+            continue  # The cases in `tests/cases/reverts` have whole models with such fields.
         assert get_value(build_model(spec.name[5:], {name: None}, {name: ABSENT}), (name,)) == value
 
 

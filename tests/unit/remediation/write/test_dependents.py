@@ -75,7 +75,10 @@ def test_dependencies_name_schema_fields_and_a_source(spec: ResourceType) -> Non
                 continue  # The schema lists no attribute keys.
             shape = parent.shape
             is_document = "object" in shape.json_types and not shape.properties
-            is_only_in_api = name in LEGACY_CERTIFICATE_FIELDS or path == "DistributionConfig.Logging.Enabled"
+            is_only_in_api = name in LEGACY_CERTIFICATE_FIELDS or path in (
+                "DistributionConfig.Logging.Enabled",
+                "IcmpTypeCode",
+            )
             assert is_document or is_only_in_api or name in shape.properties, path
 
 

@@ -42,6 +42,7 @@ SAMPLES: Final[tuple[Any, ...]] = (
     *({"StreamViewType": "KEYS_ONLY"}, {"SSEEnabled": True}, {"KeyId": "k", "KmsKeyId": "k"}),
     *({"Filters": ["a"]}, {"SubnetIds": ["a"]}),
     {"IdleTimeout": 60},
+    *(["EDGE"], ["PRIVATE"], "dualstack"),
     {"Type": "MOCK"},
     {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]},
     {"Rules": [{"ObjectOwnership": "ObjectWriter"}]},
@@ -109,6 +110,8 @@ def test_refusal_blocks_both_apis(kind: str, path: str, rule: RevertWarning, cas
 PENDING: Final = {"PendingModifiedValues": {"EngineVersion": "17.2"}}
 UNITS: Final = {"ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}}
 REPLICATION: Final = {"ReplicationConfiguration": {"Role": "r"}}
+SPACED_TAG: Final = {"Tags": [{"Key": "Cost Center", "Value": "7"}]}
+LARGE_POLICY: Final = {"Policies": [{"PolicyName": "p", "PolicyDocument": {"Id": "x" * 10240}}]}
 SERVICE_ARN: Final = "arn:aws:ecs:eu-central-1:123456789012:service/shop/web"
 UNSAFE: Final = (
     *(
@@ -145,6 +148,14 @@ UNSAFE: Final = (
     ),
     UnsafeUpdate("Scheduler::Schedule", "in the past", {"EndDate": "2020-01-01T00:00:00Z"}),
     UnsafeUpdate("ElastiCache::CacheCluster", "pending", {"SnapshotRetentionLimit": 1}, PENDING),
+    UnsafeUpdate("ApiGateway::Authorizer", "IdentitySource", {"AuthorizerResultTtlInSeconds": 60}),
+    UnsafeUpdate(
+        "EC2::Instance",
+        "a space",
+        {"MetadataOptions": {"InstanceMetadataTags": "enabled"}, **SPACED_TAG},
+        live=SPACED_TAG,
+    ),
+    *(UnsafeUpdate(f"IAM::{kind}", "quota", LARGE_POLICY) for kind in ("Group", "Role", "User")),
     UnsafeUpdate("ApiGatewayV2::Stage", "has AutoDeploy", {"DeploymentId": "d", "AutoDeploy": True}),
     UnsafeUpdate("AutoScaling::AutoScalingGroup", "undo that scaling", {"DesiredCapacity": 1}),
     UnsafeUpdate("CloudWatch::Alarm", "target tracking", {"Threshold": 1}, physical_id="TargetTracking-a"),
@@ -201,7 +212,9 @@ UNSAFE: Final = (
 
 def test_every_type_with_a_check_has_a_case() -> None:
     checked = {spec.name for spec in list_types() if any(getattr(w, "check", None) for w in spec.writes)}
-    assert checked == {f"AWS::{case.kind}" for case in UNSAFE}
+    # These checks need the template or a listing, so their cases are in `tests/cases/reverts`.
+    elsewhere = {"AWS::EC2::NetworkAclEntry", "AWS::Lambda::Function"}
+    assert checked == {f"AWS::{case.kind}" for case in UNSAFE} | elsewhere
 
 
 @both_apis

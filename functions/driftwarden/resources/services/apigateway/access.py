@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.apigateway.children import REST_API_CHILDREN
 from driftwarden.resources.services.apigateway.definition import DEFINITION
@@ -15,11 +17,14 @@ from driftwarden.resources.services.apigateway.shared import (
     require_deployment,
 )
 from driftwarden.resources.spec.children import ParentType
-from driftwarden.resources.spec.citations import LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.citations import ERROR_MESSAGE, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import json_document, non_empty, pick, tag_list
+from driftwarden.resources.spec.dependencies import Dependency, get_number
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 from driftwarden.resources.spec.warnings import RevertWarning, by_direction
@@ -43,7 +48,20 @@ ACCOUNT = ResourceType(
     account_wide=True,
 )
 
-_AUTHORIZER = build_patch_write("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"})
+
+def _check_cache_has_key(update: CheckedUpdate) -> None:
+    is_cached = get_number(update.desired, "AuthorizerResultTtlInSeconds", _DEFAULT_TTL) > 0
+    if update.differs("AuthorizerResultTtlInSeconds") and is_cached and update.is_unset("IdentitySource"):
+        raise UpdateFailed(
+            "API Gateway caches results only for an authorizer with an IdentitySource. Revert that too"
+        )
+
+
+_DEFAULT_TTL = 300
+_AUTHORIZER = replace(
+    build_patch_write("UpdateAuthorizer", {"restApiId": REST_API, "authorizerId": "{id}"}),
+    check=_check_cache_has_key,
+)
 
 AUTHORIZER = ResourceType(
     name="AWS::ApiGateway::Authorizer",
@@ -57,7 +75,7 @@ AUTHORIZER = ResourceType(
         "AuthType": Prop(write=_AUTHORIZER),
         "AuthorizerCredentials": Prop(empty="", write=_AUTHORIZER),
         "AuthorizerResultTtlInSeconds": Prop(
-            write=_AUTHORIZER, unset=300, initial_value=300, evidence=TEMPLATE_REFERENCE
+            write=_AUTHORIZER, unset=_DEFAULT_TTL, initial_value=_DEFAULT_TTL, evidence=TEMPLATE_REFERENCE
         ),
         "AuthorizerUri": Prop(
             empty="",
@@ -157,6 +175,13 @@ API = ParentType(
     properties={
         "ApiKeySourceType": Prop(initial_value="HEADER", inherited_from=("CloneFrom",), evidence=RECORDED),
         "BinaryMediaTypes": Prop(write=_API, request_path="/binaryMediaTypes", unset=[]),
+        "EndpointConfiguration.Types": Prop(
+            refuse=RevertWarning(
+                "a private API cannot become edge-optimized. Make it regional first, and then revert again",
+                lambda desired, live: (desired, live) == (["EDGE"], ["PRIVATE"]),
+            ),
+            evidence=ERROR_MESSAGE,
+        ),
         "MinimumCompressionSize": Prop(
             write=_API,
             request_path="/minimumCompressionSize",
@@ -174,6 +199,16 @@ API = ParentType(
             evidence=RECORDED,
         ),
     },
+    dependencies=(
+        Dependency(
+            ("EndpointConfiguration.VpcEndpointIds",),
+            on=("EndpointConfiguration.Types",),
+            when=lambda api: get_list(api, "EndpointConfiguration.Types") != ["PRIVATE"],
+            reason="only a private API can have VPC endpoints",
+            value=[],
+            evidence=ERROR_MESSAGE,
+        ),
+    ),
     update_handler=UpdateHandler(
         not_resent=("Body", "BodyS3Location", "CloneFrom"),
         reset_values={"ApiKeySourceType": "HEADER", "DisableExecuteApiEndpoint": False},

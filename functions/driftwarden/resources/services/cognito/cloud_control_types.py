@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from driftwarden.core.model import UNKNOWN
+from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.resources.services.cognito.dependencies import (
     CLIENT_DEPENDENCIES,
@@ -18,6 +18,7 @@ from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.warnings import RevertWarning
 
 USER_POOL_RESOURCE_SERVER = ResourceType(
     name="AWS::Cognito::UserPoolResourceServer", properties={"Scopes": TERRAFORM_SET}
@@ -105,6 +106,15 @@ USER_POOL_IDENTITY_PROVIDER = ResourceType(
 
 IDENTITY_POOL = ResourceType(
     name="AWS::Cognito::IdentityPool",
+    properties={
+        "DeveloperProviderName": Prop(
+            refuse=RevertWarning(
+                "Cognito keeps the first developer provider name that a pool gets",
+                lambda desired, live: live not in (ABSENT, "", desired),
+            ),
+            evidence="CreateIdentityPool reference",
+        )
+    },
     update_handler=UpdateHandler(reset_values={"AllowClassicFlow": False}, evidence=LIVE_REVERT),
     has_data=True,
 )

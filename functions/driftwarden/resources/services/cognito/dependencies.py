@@ -141,7 +141,31 @@ def _build_validity_dependency(token: str) -> Dependency:
     )
 
 
+_REFRESH_FLOW: Final = "ALLOW_REFRESH_TOKEN_AUTH"
+_ROTATION: Final = "RefreshTokenRotation.Feature"
+
+
+def _rotates_with_refresh_flow(client: Properties) -> bool:
+    return get_path(client, _ROTATION) == "ENABLED" and _REFRESH_FLOW in get_list(client, "ExplicitAuthFlows")
+
+
 CLIENT_DEPENDENCIES: Final = (
+    Dependency(
+        (_ROTATION,),
+        on=("ExplicitAuthFlows",),
+        when=_rotates_with_refresh_flow,
+        reason=f"it cannot be combined with the flow {_REFRESH_FLOW}",
+        value="DISABLED",
+        evidence=ERROR_MESSAGE,
+    ),
+    Dependency(
+        ("ExplicitAuthFlows",),
+        on=(_ROTATION,),
+        when=_rotates_with_refresh_flow,
+        reason=f"the flow {_REFRESH_FLOW} cannot be combined with the rotation of refresh tokens",
+        value=lambda client: [flow for flow in client["ExplicitAuthFlows"] if flow != _REFRESH_FLOW],
+        evidence=ERROR_MESSAGE,
+    ),
     *map(_build_validity_dependency, _DEFAULT_VALIDITY),
     Dependency(
         ("DefaultRedirectURI",),

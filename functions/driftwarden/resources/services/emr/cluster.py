@@ -165,11 +165,10 @@ def _find_changed_sizes(
         else:
             continue
 
-        size = {}
-        for name, response_field in fields.items():
-            if name in baseline and baseline[name] != entry.get(response_field, 0):
-                size[name] = baseline[name]
-        if size:
+        # ModifyInstanceFleet needs both capacities, even if only one changes.
+        live = {name: entry.get(response_field, 0) for name, response_field in fields.items()}
+        size = {name: baseline.get(name, count) for name, count in live.items()}
+        if size != live:
             changed.append({f"{kind}Id": entry["Id"], **size})
     return changed
 

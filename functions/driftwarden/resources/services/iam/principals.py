@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.iam.children import GROUP_CHILDREN, USER_CHILDREN
@@ -15,6 +14,7 @@ from driftwarden.resources.services.iam.common import (
     build_list_call,
     get_sibling_policy_names,
 )
+from driftwarden.resources.services.iam.inline_writes import build_inline_policies_write
 from driftwarden.resources.services.iam.siblings import (
     find_sibling_group_memberships,
     find_sibling_inline_policies,
@@ -221,41 +221,8 @@ def _build_user_groups_write() -> ListWrite:
     )
 
 
-def _build_inline_policies_write(kind: str) -> CustomWrite:
-    """Build the write for the inline policies of a `Role`, `User` or `Group`."""
-    put = f"Put{kind}Policy"
-    delete = f"Delete{kind}Policy"
-
-    def drop_sibling_policies(update: ResourceUpdate, policies: list[Any]) -> list[Any]:
-        """Leave out the policies that an AWS::IAM::Policy owns."""
-        sibling_owned = get_sibling_policy_names(update.read_context, f"{kind}s")
-        return [policy for policy in policies if policy["PolicyName"] not in sibling_owned]
-
-    def put_changed(update: ResourceUpdate) -> None:
-        changed, _ = update.diff_entries("Policies", "PolicyName")
-        changed = drop_sibling_policies(update, changed)
-
-        # Deleted policies are first, because an edited one may have taken over their statements.
-        live = [policy["PolicyName"] for policy in update.live.get("Policies") or ()]
-        for policy in sorted(changed, key=lambda policy: policy["PolicyName"] in live):
-            if not policy.get("PolicyDocument"):
-                raise UpdateFailed(
-                    f"the expected values have no document for the inline policy {policy['PolicyName']}"
-                )
-            name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
-            update.call(put, {**name, "PolicyDocument": json_document.write(policy["PolicyDocument"])})
-
-    def delete_extra(update: ResourceUpdate) -> None:
-        _, extra = update.diff_entries("Policies", "PolicyName")
-        for policy in drop_sibling_policies(update, extra):
-            name = {f"{kind}Name": update.id, "PolicyName": policy["PolicyName"]}
-            update.call(delete, name, already_applied_codes=NOT_FOUND)
-
-    return CustomWrite(put_changed, (put, delete), remove=delete_extra)
-
-
 _ROLE_MANAGED: Final = _build_managed_policies_write("Role")
-_ROLE_INLINE: Final = _build_inline_policies_write("Role")
+_ROLE_INLINE: Final = build_inline_policies_write("Role")
 _ROLE_TAGS: Final = TagWrite("TagRole", "UntagRole", _ROLE)
 
 ROLE = ResourceType(
@@ -313,7 +280,7 @@ ROLE = ResourceType(
 _USER_BOUNDARY: Final = Write("PutUserPermissionsBoundary", _USER)
 _USER_MANAGED: Final = _build_managed_policies_write("User")
 _USER_GROUPS: Final = _build_user_groups_write()
-_USER_INLINE: Final = _build_inline_policies_write("User")
+_USER_INLINE: Final = build_inline_policies_write("User")
 _USER_TAGS: Final = TagWrite("TagUser", "UntagUser", _USER)
 
 
@@ -378,6 +345,7 @@ USER = ParentType(
         ),
         _build_list_batch("User", "PermissionsBoundary", "Tags"),
     ),
+    retryable_codes=("EntityTemporarilyUnmodifiable",),  # A login profile that was just created.
     children=USER_CHILDREN,
     uncaptured=("LoginProfile", "Tags"),
     creation_marker="UserId",
@@ -415,7 +383,7 @@ USER = ParentType(
 )
 
 _GROUP_MANAGED = _build_managed_policies_write("Group")
-_GROUP_INLINE = _build_inline_policies_write("Group")
+_GROUP_INLINE = build_inline_policies_write("Group")
 
 GROUP = ParentType(
     name="AWS::IAM::Group",

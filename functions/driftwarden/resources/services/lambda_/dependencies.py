@@ -53,4 +53,12 @@ ALIAS_DEPENDENCIES: Final = (
         value=[],
         evidence=ERROR_MESSAGE,
     ),
+    Dependency(
+        (_WEIGHTS,),
+        on=("FunctionVersion",),
+        when=lambda alias: alias.get("FunctionVersion") == "$LATEST",
+        reason="an alias of $LATEST cannot route traffic to another version",
+        value=[],
+        evidence=ERROR_MESSAGE,
+    ),
 )
