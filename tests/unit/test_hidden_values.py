@@ -21,6 +21,7 @@ DECIDING_MODULES = {
     "cli/lookup/rule_matching.py",
     "cloudtrail/attribution/author_finder.py",
     "findings/authors/recording.py",
+    "findings/edit_keys.py",
     "findings/model/value_hashes.py",
     "findings/tracking/grants.py",
     "findings/tracking/losses.py",

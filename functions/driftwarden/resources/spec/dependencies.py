@@ -32,6 +32,7 @@ class Dependency:
         is_replaced: Whether `on` takes over what the fields do, so that their change weakens nothing.
         is_copy: Whether AWS keeps the value of `on` in the field too, even if the field has none now.
         is_default: Whether `value` is only AWS's default, over which a known value wins (see `needs`).
+        is_exclusion: Whether the fields cannot have a value while `on` has one.
         evidence: Source of the rule (see `citations.py`).
     """
 
@@ -44,6 +45,7 @@ class Dependency:
     is_automatic: bool = False
     is_replaced: bool = False
     is_copy: bool = False
+    is_exclusion: bool = False
     is_default: bool = False
     evidence: str
 
@@ -122,6 +124,7 @@ def excluded_by(field: str, *, paths: tuple[str, ...], evidence: str, value: Any
         when=lambda properties: is_set(properties, field),
         reason=f"it cannot be combined with {field.rpartition('.')[2]}",
         value=value,
+        is_exclusion=value is ABSENT,
         evidence=evidence,
     )
 
