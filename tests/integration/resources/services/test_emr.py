@@ -93,7 +93,7 @@ def test_only_drifted_groups_are_resized() -> None:
 
 def test_fleet_capacity_is_reverted() -> None:
     desired = {"Instances": {"TaskInstanceFleets": [{"Name": "t", "TargetSpotCapacity": 2}]}}
-    fleet = {"InstanceFleetId": "if-1", "TargetSpotCapacity": 2}
+    fleet = {"InstanceFleetId": "if-1", "TargetOnDemandCapacity": 0, "TargetSpotCapacity": 2}
     assert capture_writes(CLUSTER, build_responses("INSTANCE_FLEET"), desired) == [
         ("ModifyInstanceFleet", {"ClusterId": "j-1", "InstanceFleet": fleet})
     ]

@@ -148,7 +148,9 @@ UNSAFE: Final = (
     ),
     UnsafeUpdate("Scheduler::Schedule", "in the past", {"EndDate": "2020-01-01T00:00:00Z"}),
     UnsafeUpdate("ElastiCache::CacheCluster", "pending", {"SnapshotRetentionLimit": 1}, PENDING),
-    UnsafeUpdate("ApiGateway::Authorizer", "IdentitySource", {"AuthorizerResultTtlInSeconds": 60}),
+    UnsafeUpdate(
+        "ApiGateway::Authorizer", "IdentitySource", {"AuthorizerResultTtlInSeconds": 60, "Type": "REQUEST"}
+    ),
     UnsafeUpdate(
         "EC2::Instance",
         "a space",

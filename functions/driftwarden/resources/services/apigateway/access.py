@@ -50,6 +50,8 @@ ACCOUNT = ResourceType(
 
 
 def _check_cache_has_key(update: CheckedUpdate) -> None:
+    if update.desired.get("Type") != "REQUEST":
+        return
     is_cached = get_number(update.desired, "AuthorizerResultTtlInSeconds", _DEFAULT_TTL) > 0
     if update.differs("AuthorizerResultTtlInSeconds") and is_cached and update.is_unset("IdentitySource"):
         raise UpdateFailed(
