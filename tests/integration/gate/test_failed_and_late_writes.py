@@ -81,12 +81,19 @@ def test_missing_permission_is_restored_although_its_function_fails(cloud: Cloud
 
 
 @pytest.mark.parametrize("has_failed", [False, True])
-def test_missing_permission_waits_for_the_revert_of_other_code(cloud: Cloud, has_failed) -> None:
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {"Handler": "evil.handler"},
+        {"Environment": {"Variables": {"MODE": "a", "LD_PRELOAD": "evil.so"}}},
+    ],
+)
+def test_missing_permission_waits_for_the_revert_of_other_code(cloud: Cloud, has_failed, edit) -> None:
     kind, name, declared = cloud.role
     policy = {"PolicyName": "app", "PolicyDocument": json.loads(DENY.replace("Deny", "Allow"))}
     role = kind, name, declared | {"Policies": [policy]}
     cloud.cfn.deploy("Shop", {"Role": role, "Worker": cloud.create_function({"MODE": "a"})})
-    cloud.functions.update_function_configuration(FunctionName="worker", Handler="evil.handler")
+    cloud.functions.update_function_configuration(FunctionName="worker", **edit)
     plan = open_request(cloud.gate, findings=list(cloud.scan().values()))
     if has_failed:
         cloud.gate.calls.fail("UpdateFunctionConfiguration", "AccessDeniedException")

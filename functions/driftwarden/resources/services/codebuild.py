@@ -162,8 +162,22 @@ def _merge_uncaptured(sent: Any, declared: Any, live: Any) -> Any:
     if live.get("type") == sent.get("type"):
         uncaptured = {name: live[name] for name in _UNCAPTURED_FIELDS if name in live}
 
+    # No template can declare what this compute type selects its instances by.
+    if "computeConfiguration" in live and live.get("computeType") == sent.get("computeType"):
+        uncaptured["computeConfiguration"] = live["computeConfiguration"]
+
     uncaptured |= {name: declared[name] for name in _UNCAPTURED_FIELDS if name in declared}
     return uncaptured | sent
+
+
+def _preserve_allowed_fleets(update: ResourceUpdate, request: dict[str, Any]) -> Mapping[str, Any]:
+    """Resend the fleets to which batch builds are restricted, which no template can declare."""
+    batch = request.get("buildBatchConfig")
+    fleets = update.get("main.buildBatchConfig.restrictions.fleetsAllowed", [])
+    if not (batch and fleets):
+        return request
+    restrictions = {**batch.get("restrictions", {}), "fleetsAllowed": fleets}
+    return request | {"buildBatchConfig": {**batch, "restrictions": restrictions}}
 
 
 def _get_identifier(entry: Mapping[str, Any]) -> Any:
@@ -205,7 +219,7 @@ _ID_PARAMS: Final = {"name": "{id}", "tags": _get_live_tags}
 _UPDATE_SOURCE = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
 # Each `Write` is a request of its own, with only the properties that name it.
 _UPDATE_ENVIRONMENT = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
-_SETTINGS = Write("UpdateProject", _ID_PARAMS)
+_SETTINGS = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_allowed_fleets)
 _UPDATE_VISIBILITY = Write(
     "UpdateProjectVisibility", {"projectArn": "{main.arn}"}, body=RequestBody.ALL_PROPERTIES
 )

@@ -143,3 +143,26 @@ def test_refuses_webhook_scope_change_but_allows_removal() -> None:
     assert refuse.when(baseline, live)
     assert not refuse.when({"Webhook": False}, live)
     assert not refuse.when(baseline, ABSENT)
+
+
+@pytest.mark.parametrize("compute_type", ["ATTRIBUTE_BASED_COMPUTE", "BUILD_GENERAL1_SMALL"])
+def test_environment_keeps_its_compute_configuration_with_its_compute_type(compute_type: str) -> None:
+    live = {
+        "type": "ARM_CONTAINER",
+        "image": "theirs",
+        "computeType": "ATTRIBUTE_BASED_COMPUTE",
+        "computeConfiguration": {"vCpu": 4},
+    }
+    requests = capture_project_requests(
+        {"Environment": ENVIRONMENT | {"ComputeType": compute_type}}, environment=live
+    )
+    sent = get_request_field(requests, "UpdateProject", "environment")
+    assert (sent.get("computeConfiguration") == {"vCpu": 4}) is (compute_type == "ATTRIBUTE_BASED_COMPUTE")
+
+
+def test_batch_settings_keep_their_allowed_fleets() -> None:
+    restrictions = {"fleetsAllowed": ["shop"]}
+    live = {"timeoutInMins": 5, "restrictions": restrictions}
+    requests = capture_project_requests({"BuildBatchConfig": {"TimeoutInMins": 60}}, buildBatchConfig=live)
+    sent = get_request_field(requests, "UpdateProject", "buildBatchConfig")
+    assert sent == {"timeoutInMins": 60, "restrictions": restrictions}

@@ -82,6 +82,19 @@ class TestWithoutAnEmulator:
         requests = self.revert(responses, ObjectLockConfiguration=lock)
         assert get_request_field(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration") == lock
 
+    def test_retention_keeps_an_undeclared_event_hold(self) -> None:
+        def build_lock(**retention: Any) -> dict[str, Any]:
+            return {
+                "ObjectLockEnabled": "Enabled",
+                "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", **retention}},
+            }
+
+        live = build_lock(Days=1, DefaultEventHold={"Days": 7})
+        responses = {"GetObjectLockConfiguration": {"ObjectLockConfiguration": live}}
+        requests = self.revert(responses, ObjectLockConfiguration=build_lock(Days=30))
+        sent = get_request_field(requests, "PutObjectLockConfiguration", "ObjectLockConfiguration")
+        assert sent == build_lock(Days=30, DefaultEventHold={"Days": 7})
+
     def test_added_retention_is_removed_by_omission(self) -> None:
         live = {
             "ObjectLockEnabled": "Enabled",

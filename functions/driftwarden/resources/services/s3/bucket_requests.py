@@ -119,6 +119,17 @@ def build_replication_request(update: ResourceUpdate, request: dict[str, Any]) -
     return {**request, "ReplicationConfiguration": result}
 
 
+def keep_undeclared_hold(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Resend a default event hold that the template does not declare, unless the retention is removed."""
+    hold = update.get("lock.Rule.DefaultRetention.DefaultEventHold")
+    lock = request.get("ObjectLockConfiguration", {})
+    retention = lock.get("Rule", {}).get("DefaultRetention")
+    if hold is ABSENT or not retention:
+        return request
+    rule = {"DefaultRetention": {"DefaultEventHold": hold, **retention}}
+    return {**request, "ObjectLockConfiguration": {**lock, "Rule": rule}}
+
+
 def build_notifications_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
     """Build a request with all notification types, since S3 removes omitted ones."""
     desired = update.desired.get("NotificationConfiguration") or {}

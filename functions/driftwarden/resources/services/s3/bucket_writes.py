@@ -13,6 +13,7 @@ from driftwarden.resources.services.s3.bucket_requests import (
     build_notifications_request,
     build_replication_request,
     find_live_rule,
+    keep_undeclared_hold,
     serialize_config,
 )
 from driftwarden.resources.services.s3.metadata import ABAC
@@ -121,7 +122,9 @@ REPLICATION: Final = _build_write(
     finalize_request=build_replication_request,
 )
 DELETE_REPLICATION: Final = _build_write("DeleteBucketReplication", "PutReplicationConfiguration")
-OBJECT_LOCK: Final = _build_write("PutObjectLockConfiguration", "PutBucketObjectLockConfiguration")
+OBJECT_LOCK: Final = _build_write(
+    "PutObjectLockConfiguration", "PutBucketObjectLockConfiguration", finalize_request=keep_undeclared_hold
+)
 ACCELERATION: Final = _build_write("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
 BY_ID: Final = CustomWrite(
     _set_by_id,
