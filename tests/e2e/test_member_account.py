@@ -221,9 +221,12 @@ def test_organization_is_discovered_alerted_through_a_forwarded_event_and_revert
     assert SANDBOX in gate.deployment.wait_for_alerts({"Payroll"})["Payroll"].raw
     assert "revert_units" in gate.request("Payroll", account=SANDBOX, source="cloudformation")["cause"]
 
-    parameters = edit_billing(production)
-    make_public(production, parameters["queueUrl"])
-    send_change_event(production, build_change_event("sqs", "SetQueueAttributes", parameters, PRODUCTION))
+    # Another kind of edit, because the fleet would collect a second of the same kind for five minutes.
+    sqs = production.client("sqs")
+    url = sqs.get_queue_url(QueueName="bills")["QueueUrl"]
+    make_public(production, url)
+    event = build_change_event("sqs", "SetQueueAttributes", {"queueUrl": url}, PRODUCTION)
+    send_change_event(production, event)
     alert = gate.deployment.wait_for_alerts({"Payroll"})["Payroll"].body
     assert (alert["account"], alert["severity"]) == (PRODUCTION, "critical")
 
@@ -231,7 +234,8 @@ def test_organization_is_discovered_alerted_through_a_forwarded_event_and_revert
     gate.decide(revert, "approve")
 
     assert gate.wait_for_execution(revert.execution)["status"] == "SUCCEEDED"
-    assert (get_delay(production), get_delay(sandbox)) == ("1", "9")
+    assert not sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"].get("Policy")
+    assert get_delay(sandbox) == "9"
     end = gate.deployment.wait_for_alerts({"Payroll"})["Payroll"]
     assert (end.kind, end.body["account"]) == ("resolved", PRODUCTION)
 
@@ -296,12 +300,14 @@ def test_objects_that_were_written_with_a_header_have_the_deployments_key(
     gate: GateDriver, output: str
 ) -> None:
     s3, bucket = gate.emulator.client("s3"), gate.deployment.outputs[output]
-    (rule,) = s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]["Rules"]
+    key = gate.emulator.client("kms").describe_key(KeyId=gate.deployment.outputs["BucketKeyArn"])[
+        "KeyMetadata"
+    ]
     versions = s3.get_paginator("list_object_versions").paginate(Bucket=bucket).search("Versions")
     with gate.deployment.lift_bucket_policy():
         heads = [s3.head_object(Bucket=bucket, Key=v["Key"], VersionId=v["VersionId"]) for v in versions]
     assert {(head["ServerSideEncryption"], head["SSEKMSKeyId"]) for head in heads} == {
-        ("aws:kms", rule["ApplyServerSideEncryptionByDefault"]["KMSMasterKeyID"])
+        ("aws:kms", key["Arn"])
     }
 
 

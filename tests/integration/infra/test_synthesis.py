@@ -15,6 +15,7 @@ from driftwarden_cdk.fleet import machines
 from driftwarden_cdk.shared.state_machine import create_state_machine
 from scripts.synthesis import EXAMPLE, SynthesizedApp, synthesize
 from tests.support.infra.definitions import read_definitions
+from tests.support.infra.templates import find_by_prefix
 
 READERS: Final = [f"arn:aws:iam::{444455550000 + number}:role/driftwarden-reader" for number in range(26)]
 FLEETS: Final = f"""
@@ -84,6 +85,18 @@ def test_no_value_is_lost_between_python_and_the_template(synthesis: Synthesis) 
     assert shipped == given
     assert any("errorCode" in mapping for mapping in synthesis.mappings), "event patterns are recorded too"
     assert [mapping for mapping in synthesis.mappings if None in mapping.values()] == []
+
+
+def test_each_writer_is_told_the_default_key_of_both_buckets(synthesis: Synthesis) -> None:
+    """The header overrides a bucket's default, so with another key, readers could not open the objects."""
+    app = synthesis.app
+    key = app.templates["Driftwarden"]["Outputs"]["BucketKeyArn"]["Value"]
+    buckets = app.find_resources("AWS::S3::Bucket")
+    for prefix in ("ReportsBucket", "ReportsControl"):
+        (rule,) = find_by_prefix(buckets, prefix)["BucketEncryption"]["ServerSideEncryptionConfiguration"]
+        assert rule["ServerSideEncryptionByDefault"] == {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": key}
+    for function in app.find_resources("AWS::Lambda::Function").values():
+        assert function["Environment"]["Variables"]["BUCKET_KEY_ARN"] == key
 
 
 def lint_definitions(definitions: dict[str, Any]) -> list[str]:
