@@ -24,11 +24,11 @@ def build_encryption_params(key_arn: str) -> dict[str, Any]:
 def read_encryption_params(client: S3Client, bucket_params: dict[str, Any]) -> dict[str, Any]:
     """Return the parameters for any other bucket, or none if GetBucketEncryption fails."""
     try:
-        rules = client.get_bucket_encryption(**bucket_params)["ServerSideEncryptionConfiguration"]["Rules"]
+        response = client.get_bucket_encryption(**bucket_params)
     except (BotoCoreError, ClientError) as error:
         log_failure("s3:GetBucketEncryption", error)
         return {}
-    for rule in rules:
+    for rule in response.get("ServerSideEncryptionConfiguration", {}).get("Rules", ()):
         if default := rule.get("ApplyServerSideEncryptionByDefault"):
             params = {
                 "ServerSideEncryption": default["SSEAlgorithm"],
