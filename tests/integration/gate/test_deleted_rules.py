@@ -109,6 +109,23 @@ def test_rule_whose_port_was_opened_to_everyone_comes_back(stack: Stack) -> None
     assert stack.deploy() == []
 
 
+@pytest.mark.parametrize("stack", ["cli cloudformation"], indirect=True)
+@pytest.mark.parametrize(
+    ("peer", "port", "is_kept"),
+    [(EVERYONE, 5432, False), ("10.9.0.0/16", 8080, False), ("10.9.0.0/16", 5432, True)],
+)
+def test_stacks_revert_keeps_only_a_rule_that_may_stand_in(
+    stack: Stack, peer: str, port: int, is_kept: bool
+) -> None:
+    database = Database(stack)
+    database.revoke()
+    database.send("authorize", peer, port, port)
+    stack.deploy()
+    options = ("--source", stack.source, "--stack-region", "us-east-1", "--remove-undeclared")
+    result = invoke_cli_without_capsys("drift", "Shop", "--revert", "--yes", *options)
+    assert (result.status, database.list_peers()) == (2, [peer] * is_kept)
+
+
 @BOTH_TOOLS
 @pytest.mark.parametrize("direction", ["Ingress", "Egress"])
 def test_rule_comes_back_by_its_id(stack: Stack, direction: str) -> None:

@@ -7,8 +7,8 @@ held back too. If the new rule opens the port to the internet, it is removed any
 
 from __future__ import annotations
 
-from collections.abc import Container, Hashable, Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from collections.abc import Container, Iterator, Mapping
+from typing import Any, NamedTuple
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
@@ -16,12 +16,9 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.properties.rules.elements import get_property, has_elements
 from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.safeguards.stand_in_rules import RULE_LISTS, match_rules
 from driftwarden.severity.policies.elements import Statement, extract_statements
 from driftwarden.severity.policies.scope import StatementIndex, find_uncovered
-from driftwarden.severity.security_groups import TrafficRule
-from driftwarden.severity.values import to_list
-
-_RULE_LISTS: Final = (("SecurityGroupIngress",), ("SecurityGroupEgress",))
 
 
 class Replacement(NamedTuple):
@@ -29,15 +26,6 @@ class Replacement(NamedTuple):
 
     removals: dict[ItemKey, PlanItem]
     put_backs: dict[ItemKey, PlanItem]
-
-
-class _Ports(NamedTuple):
-    protocol: str
-    first: float
-    last: float
-
-    def includes(self, other: _Ports) -> bool:
-        return self.protocol == other.protocol and self.first <= other.first and other.last <= self.last
 
 
 def list_replacements(plan: PlanContent, put_backs: Container[ItemKey]) -> list[Replacement]:
@@ -68,7 +56,7 @@ def list_inseparable(plan: PlanContent, unwritten: Container[ItemKey]) -> Iterat
             for key, item in removals.items()
             if key.logical_id in types and item.severity is not SeverityLevel.CRITICAL
         }
-        if all(key.path[:1] in _RULE_LISTS for key in candidates):
+        if all(key.path[:1] in RULE_LISTS for key in candidates):
             found = _match_rules(candidates, put_backs)
         else:
             found = _match_values(candidates, put_backs, types)
@@ -77,45 +65,14 @@ def list_inseparable(plan: PlanContent, unwritten: Container[ItemKey]) -> Iterat
 
 
 def _match_rules(removals: dict[ItemKey, PlanItem], put_backs: dict[ItemKey, PlanItem]) -> Replacement:
-    """Keep the security group rules that share their peer or their ports with a rule of the other side.
-
-    A rule that opens the same ports to the internet is no stand-in. One that allows nothing new always is.
-    """
-    lost = [rule for item in put_backs.values() for rule in _parse_rules(item.target)]
-    # A rule for all ports says nothing about what its clients use.
-    ranges = {
-        _get_ports(rule) for rule in lost if rule.from_port < rule.to_port and not rule.allows_all_ports
-    }
-    added = {
-        key: {trait for rule in _parse_rules(item.live) for trait in _list_added_traits(rule, ranges)}
-        for key, item in removals.items()
-    }
-    missing = {
-        key: {trait for rule in _parse_rules(item.target) for trait in (rule.peer, _get_ports(rule))}
-        for key, item in put_backs.items()
-    }
-    shared = set().union(*added.values()) & set().union(*missing.values())
-    narrower = {key for key, item in removals.items() if item.severity is SeverityLevel.LOW}
-    return Replacement(
-        {key: item for key, item in removals.items() if key in narrower or added[key] & shared},
-        {key: item for key, item in put_backs.items() if narrower or missing[key] & shared},
+    added, missing = match_rules(
+        {key: (item.live, item.severity) for key, item in removals.items()},
+        {key: item.target for key, item in put_backs.items()},
     )
-
-
-def _parse_rules(value: Any) -> list[TrafficRule]:
-    return [TrafficRule.from_properties(rule) for rule in to_list(value) if isinstance(rule, Mapping)]
-
-
-def _get_ports(rule: TrafficRule) -> _Ports:
-    return _Ports(rule.protocol, rule.from_port, rule.to_port)
-
-
-def _list_added_traits(rule: TrafficRule, ranges: Iterable[_Ports]) -> list[Hashable]:
-    """Return a rule's peer and, unless that is the internet, its ports and the `ranges` that include them."""
-    if rule.is_public:
-        return [rule.peer]
-    ports = _get_ports(rule)
-    return [rule.peer, ports, *(other for other in ranges if other.includes(ports))]
+    return Replacement(
+        {key: item for key, item in removals.items() if key in added},
+        {key: item for key, item in put_backs.items() if key in missing},
+    )
 
 
 def _match_values(

@@ -3,6 +3,7 @@
 The value may deny access, belong to another stack or to automation, replace a missing resource, or carry
 traffic. For example, a role's declared policy was deleted, and Alice attached another policy to keep the
 application running. Detaching her policy would cause an outage, so that removal gets a `Safeguard`.
+As in `plan/halves.py`, a critical value does not count as a replacement.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ from driftwarden.remediation.safeguards.patterns import (
     loses_blocking_field,
     loses_deny_statement,
 )
+from driftwarden.remediation.safeguards.stand_in_rules import RULE_LISTS, match_rules
 from driftwarden.resources.registry import can_recreate, get_declared_properties, locate_in_parent
 from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.children import ChildCollection
@@ -72,6 +74,21 @@ _HAS_AUTOMATION_MARKER: Final = Safeguard(
 )
 
 
+def _is_critical(difference: Difference) -> bool:
+    return difference.severity is not None and difference.severity.level is SeverityLevel.CRITICAL
+
+
+def _may_replace(added: Difference, deleted: ResourceState) -> bool:
+    """Return whether an added list element may do the job of a deleted resource that declared an element."""
+    if _is_critical(added):
+        return False
+    if added.path[:1] not in RULE_LISTS:
+        return True
+    level = added.severity.level if added.severity else None
+    stand_ins, _ = match_rules({"": (added.live, level)}, {"": deleted.properties})
+    return bool(stand_ins)
+
+
 class LiveValueChecker:
     """Checks whether the live values that a revert would take away from one resource may be needed.
 
@@ -108,7 +125,7 @@ class LiveValueChecker:
             yield from self._check_added_child(difference)
         elif is_removal:
             yield from self._check_extra_value(difference)
-        if is_removal and self._replaces_deleted_target(difference):
+        if is_removal and not _is_critical(difference) and self._replaces_deleted_target(difference):
             yield _REPLACES
         tool = find_managing_tool(self._scanner.state.ref)
         if tool and tool.is_release(self._result.record.resource_type, difference.path):
@@ -142,7 +159,7 @@ class LiveValueChecker:
         collection = children.additions[difference.path].collection
         if list_denials((self._result.compared.live or {}).get("Policies")) and collection.name == "Members":
             yield _DENIES  # A group's denials apply to its members.
-        if self._has_missing_child(children.read, collection):
+        if not _is_critical(difference) and self._has_missing_child(children.read, collection):
             yield _REPLACES
         if isinstance(collection.removal, str):
             return  # The text says why such a child is never deleted.
@@ -176,9 +193,9 @@ class LiveValueChecker:
             yield from self._check_managed_policy(difference.live)
 
         other_resources_add_elements = prop.schema_path in prop.rules.owned_by
-        if other_resources_add_elements and self._has_deleted_attachment(prop):
-            yield _REPLACES
         if other_resources_add_elements:
+            if any(_may_replace(difference, other) for other in self._iter_deleted_attachments(prop)):
+                yield _REPLACES
             yield from self._check_declared_elements(prop, difference.path)
 
     def _check_declared_elements(self, prop: PropertyContext, path: PropertyPath) -> Iterator[Safeguard]:
@@ -186,6 +203,7 @@ class LiveValueChecker:
 
         For example, a stack declares an `AWS::EC2::SecurityGroupIngress` whose rule the group no longer has.
         The extra rule at `path` may be that rule after an edit, so removing it would delete the resource.
+        It is another rule if the resource's id no longer exists.
         """
         record = self._result.record
         context = self._scanner.context
@@ -199,7 +217,7 @@ class LiveValueChecker:
             name = other.logical_id
             if isinstance(other, ForeignResource):
                 name += f" of stack {other.stack.name}"
-            elif self._is_put_back(other) or self._is_other_element(other, path):
+            elif self._deletions.is_deleted(name) or self._is_other_element(other, path):
                 continue
             consequence = (
                 f"the removed value may be an edited form of {name}, and the revert would then delete that "
@@ -221,8 +239,8 @@ class LiveValueChecker:
         name = sibling.logical_id
         return self._only.names(name, ()) and can_recreate(sibling) and self._deletions.is_deleted(name)
 
-    def _has_deleted_attachment(self, prop: PropertyContext) -> bool:
-        """Return whether a resource attached to this one was deleted, and this revert does not recreate it.
+    def _iter_deleted_attachments(self, prop: PropertyContext) -> Iterator[ResourceState]:
+        """Yield the resources attached to this one that were deleted, and that this revert does not recreate.
 
         An example is a role's `AWS::IAM::Policy`. An extra element of the list `prop` may be its replacement.
         """
@@ -233,8 +251,7 @@ class LiveValueChecker:
                 if is_skipped(sibling.resource_type) or self._is_put_back(sibling):
                     continue
                 if self._deletions.is_deleted(sibling.logical_id):
-                    return True
-        return False
+                    yield sibling
 
     def _replaces_deleted_target(self, difference: Difference) -> bool:
         """Return whether the live value may stand in for a declared value that refers to a deleted resource.
