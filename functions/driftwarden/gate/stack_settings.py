@@ -16,10 +16,13 @@ from driftwarden.deployment.reverts import is_role_missing
 from driftwarden.gate.iam.permission_check import RevertGrants, advise_on_denial, check_access
 from driftwarden.gate.iam.resource_arns import ArnScope
 from driftwarden.gate.iam.session_policy import build_removal_policy, build_session_policy
+from driftwarden.gate.plan_limits import limit_plan
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.remediation.apply.revert import Reverter
-from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.remediation.model.jobs import build_all_jobs
+from driftwarden.remediation.model.plan import PlanContent, PlanScope
 from driftwarden.remediation.plan.planner import plan_stack
+from driftwarden.remediation.plan.settle import settle_plan
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.remediation.write.sender import RevertTimeouts
 from driftwarden.resources.spec.partition import get_partition
@@ -70,9 +73,24 @@ class RevertibleStack:
         Raises the errors of `StackSource.confirm_current` and `OtherStacks.require_finished`.
         """
         plan = self.create_unconfirmed_plan(scan)
+        self._confirm(scan)
+        return plan
+
+    def settle_plan(self, plan: PlanContent, scan: StackScanDetails, scope: PlanScope) -> PlanContent:
+        """Return the plan to approve: the items of `plan` that the scope allows, and that work together.
+
+        Raises like `create_plan`.
+        """
+        settled = settle_plan(
+            plan, scan, lambda draft: build_all_jobs(limit_plan(draft, scope)), self._access_check
+        )
+        if settled is not plan:
+            self._confirm(scan)
+        return limit_plan(settled, scope)
+
+    def _confirm(self, scan: StackScanDetails) -> None:
         scan.state.other_stacks.require_finished()
         scan.confirm_current(self._store)
-        return plan
 
     def create_unconfirmed_plan(self, scan: StackScanDetails) -> PlanContent:
         """Plan without a check for a deploy, to learn what is drifted. Do not show its dry runs' texts."""

@@ -6,7 +6,9 @@ import json
 from typing import Any
 
 import boto3
+import pytest
 
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.gate.cloud import Cloud
 
 PATTERN = {"source": ["shop"]}
@@ -45,3 +47,37 @@ def test_removal_is_refused_if_the_change_that_it_needs_is_left_out(cloud: Cloud
     text = " ".join(cloud.text.split())
     assert "would leave neither" in text
     assert f"needs that of EventPattern (finding {ids['Rule:EventPattern']})" in text
+
+
+@pytest.mark.parametrize("uses_gate", [True, False])
+def test_refused_rotation_of_a_key_that_stays_disabled_does_not_stop_its_policy(
+    cloud: Cloud, uses_gate: bool
+) -> None:
+    def allow(account: str) -> dict[str, Any]:
+        principal = {"AWS": f"arn:aws:iam::{account}:root"}
+        return {"Effect": "Allow", "Principal": principal, "Action": "kms:*", "Resource": "*"}
+
+    kms = boto3.client("kms")
+    policy = {"Version": "2012-10-17", "Statement": [allow("123456789012")]}
+    key = kms.create_key(Policy=json.dumps(policy))["KeyMetadata"]["KeyId"]
+    kms.enable_key_rotation(KeyId=key)
+    declared = {"KeyPolicy": policy, "EnableKeyRotation": True, "Enabled": True}
+    cloud.cfn.deploy("Shop", {"Key": ("AWS::KMS::Key", key, declared)})
+    assert cloud.scan() == {}
+    opened = policy | {"Statement": [*policy["Statement"], allow("999988887777")]}
+    kms.put_key_policy(KeyId=key, PolicyName="default", Policy=json.dumps(opened))
+    kms.disable_key_rotation(KeyId=key)
+    kms.disable_key(KeyId=key)
+    ids = cloud.scan()
+
+    if uses_gate:
+        cloud.revert(stack="Shop", source="cloudformation")
+        text = cloud.text
+    else:
+        cloud.gate.calls.recorded.clear()
+        done = invoke_cli_without_capsys("drift", "Shop", "--revert", "--yes")
+        assert done.status == 2
+        text = done.out
+    assert cloud.list_writes() == ["PutKeyPolicy"]
+    assert json.loads(kms.get_key_policy(KeyId=key, PolicyName="default")["Policy"]) == policy
+    assert f"needs that of Enabled (finding {ids['Key:Enabled']})" in " ".join(text.split())

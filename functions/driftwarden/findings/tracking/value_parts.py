@@ -104,6 +104,12 @@ def hash_statements(value: Any) -> set[str]:
     return {_ADDED + _hash_grant(key) for key in _index_grants(extract_statements(value))}
 
 
+def hash_lost_denials(value: Any) -> set[str]:
+    """Return the parts that the `Deny` statements in a value would be, had they been removed."""
+    denials = (item for item in extract_statements(value) if not is_allow(item))
+    return {_LOST_DENY + _hash_grant(key) for key in _index_grants(denials)}
+
+
 @fall_back_to(_assume_none)
 def hash_denials(finding: Finding) -> set[str]:
     """Hash the parts of the live `Deny` statements that an acceptance may cover."""

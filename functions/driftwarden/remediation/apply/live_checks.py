@@ -96,6 +96,8 @@ def _check_item(item: PlanItem, result: EvaluatedResource | None) -> Answer:
     before = strip_fingerprints(item.live)
     after = strip_fingerprints(item.target)
     for finding in result.findings:
+        if finding.path == path and item.is_planned_value(finding.live):
+            continue
         if _contradicts(finding, path, before, after):
             cause = "differs from the planned value"
             if finding.suppression:
@@ -125,7 +127,7 @@ def _check_item(item: PlanItem, result: EvaluatedResource | None) -> Answer:
 
 
 def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) -> bool:
-    """Return whether a finding proves that `path` does not have its planned value.
+    """Return whether a finding with another value than the planned one proves that `path` lacks that.
 
     `before` is the value that the plan found, and `after` the value that it writes. The finding can be at
     `path`, at a parent of it, or at a field inside it.
@@ -134,7 +136,7 @@ def _contradicts(finding: Finding, path: PropertyPath, before: Any, after: Any) 
         return False
     live = strip_fingerprints(finding.live)
     if finding.path == path:
-        return bool(live != after)
+        return True
 
     def narrow(value: Any, outer: PropertyPath, inner: PropertyPath) -> Any:
         """Return the part of `value` at the path `inner`, given that `value` itself is at the path `outer`.

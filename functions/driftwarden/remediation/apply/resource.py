@@ -31,6 +31,7 @@ from driftwarden.remediation.model.jobs import STATE_CHANGED_REASON, RevertJob, 
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.plan.policy_copies import select_copies
 from driftwarden.remediation.plan.recreation import prepare_recreation
+from driftwarden.remediation.plan.sparing import spare_as_in_items
 from driftwarden.remediation.safeguards.put_backs import PutBackTracker
 from driftwarden.remediation.write.dry_run import AccessCheck
 from driftwarden.scan.resource.additions import Addition
@@ -65,6 +66,8 @@ class ResourceReverter:
         scanned = prepare_recreation(rescan_resource(self.scanner, record, self.settings), self.scanner)
         if scanned.compared.live is None:
             return _build_unread_result(job, scanned)
+        entries = filter(None, (job.step, job.removal))
+        scanned = spare_as_in_items(scanned, (item for entry in entries for item in entry.writes))
 
         # A finding also disappears when it is suppressed, so check that these items have the planned values.
         unreported = _list_items_without_finding(job, scanned)

@@ -45,12 +45,13 @@ class EditAuthors:
 
     def _list_principals(self, key: ItemKey) -> set[str]:
         if key not in self._principals:
-            author = self._find(key)
+            author = self.find(key)
             writers = author.writers if author else ()
             self._principals[key] = {writer.key for writer in writers}
         return self._principals[key]
 
-    def _find(self, key: ItemKey) -> Author | None:
+    def find(self, key: ItemKey) -> Author | None:
+        """Return the author of one edit, or None if neither the scan nor the history has it."""
         if finding := self._findings.get(key):
             return self._finder.find(finding)
         # Someone has undone the edit by hand since the request.

@@ -62,11 +62,12 @@ def plan_child_removal(addition: Addition, read: ChildReadContext, runner: DryRu
 def choose_request(removal: Removal, child: Child, target: Difference) -> tuple[Removal, Child]:
     """Return the requests for an added child, and the `child` of their templates.
 
-    A policy with accepted statements is not deleted, but written with only those statements.
+    A policy with accepted or spared statements is not deleted, but written with only those statements.
     """
-    if not (target.accepted and removal.rewrite):
+    if not (target.keeps_statements and removal.rewrite):
         return removal, child
-    rewrite = replace(removal, write=removal.rewrite, warning="only the accepted statements stay")
+    kept = "spared" if target.spared else "accepted"
+    rewrite = replace(removal, write=removal.rewrite, warning=f"only the {kept} statements stay")
     return rewrite, mapping_or_empty(target.expected)
 
 

@@ -17,7 +17,7 @@ from driftwarden.remediation.plan.halves import list_inseparable
 from driftwarden.remediation.safeguards.masked_values import may_restore_credential
 from driftwarden.scan.stack import StackScanDetails
 
-_REPLACES: Final = "it may replace a declared value that this revert does not restore"
+REPLACES: Final = "it may replace a declared value that this revert does not restore"
 
 
 def guard_containment(plan: PlanContent, scan: StackScanDetails) -> PlanContent:
@@ -84,4 +84,4 @@ def guard_halves(
         if keys := [key for key, item in replacement.removals.items() if joins(key, item)]:
             edits.append([*replacement.put_backs, *keys])
             waiting.update(keys)
-    return plan.add_safeguards(dict.fromkeys(waiting - held, _REPLACES)), edits
+    return plan.add_safeguards(dict.fromkeys(waiting - held, REPLACES)), edits

@@ -114,12 +114,13 @@ class _SelectionTrial:
         result, scan = self._result, self._scan
         paths = _get_paths(items)
         planned, refusals = plan_resource(result, scan.scanner, scan.settings, paths, self._check_access)
-        if refused := {
+        refused: _Blockers = {
             change.path_segments: Blocker(refusal.kind, refusal.reason, refusal.next_step)
             for refusal in refusals
             for change in refusal.changes
             if change.path_segments in paths
-        }:
+        }
+        if refused:
             return refused
 
         restored = DesiredProperties(values=dict(result.compared.live or {}))

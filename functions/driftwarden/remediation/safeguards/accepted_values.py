@@ -44,7 +44,11 @@ def keep_accepted_statements(
         if narrowed.accepted:
             return narrowed
     accepted = _list_intact(result, state, difference)
-    if not accepted or _has_all(difference.expected, accepted) or not _can_write(result.compared, difference):
+    if (
+        not accepted
+        or _has_all(difference.expected, accepted)
+        or not can_rewrite(result.compared, difference)
+    ):
         return None
     kept = _drop_others(difference.live, accepted)
     if len(extract_statements(kept)) == len(extract_statements(difference.live)):
@@ -99,7 +103,8 @@ def _has_all(policy: Any, statements: Sequence[Statement]) -> bool:
     return all(statement in present for statement in statements)
 
 
-def _can_write(compared: ComparedResource, difference: Difference) -> bool:
+def can_rewrite(compared: ComparedResource, difference: Difference) -> bool:
+    """Return whether a revert can write a policy with only some of its statements."""
     if difference.kind is not Kind.ADDITION:
         return difference.revertible
     addition = compared.get_addition(difference.path)

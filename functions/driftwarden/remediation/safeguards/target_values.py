@@ -8,7 +8,7 @@ The first of these that exists is used:
 4. The initial value, which AWS sets when it creates the resource.
 
 For example, an undeclared `DelaySeconds` of 9 goes back to 5 if the snapshot recorded 5. An undeclared value
-without a target is removed.
+without a target is removed. A policy also keeps the edits that the revert spares (`policy_edits.py`).
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.property_paths import get_value
 from driftwarden.properties.rules.elements import get_element, get_property, has_elements
 from driftwarden.remediation.safeguards.accepted_values import keep_accepted_statements
+from driftwarden.remediation.safeguards.policy_edits import PolicyEdit
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.scan.resource.result import EvaluatedResource
@@ -34,6 +35,16 @@ def choose_target(result: EvaluatedResource, scope: StackScope, item: Difference
     value is AWS's initial value and no snapshot confirms it. A difference that only the snapshot detected
     becomes `revertible` if its earlier value is trusted.
     """
+    target = _choose_whole_target(result, scope, item)
+    if not item.spared:
+        return target
+    edit = PolicyEdit.split(result.compared, target)
+    if edit and edit.can_spare(item.spared):
+        return edit.spare(item.spared)
+    return replace(target, spared=())
+
+
+def _choose_whole_target(result: EvaluatedResource, scope: StackScope, item: Difference) -> Difference:
     if kept := keep_accepted_statements(result, scope.state, item):
         return kept
     if item.kind is not Kind.UNDECLARED or result.compared.live is None:

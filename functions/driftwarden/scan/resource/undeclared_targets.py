@@ -65,7 +65,7 @@ def choose_undeclared_target(
 
 def has_replacement(target: Difference) -> bool:
     """Return whether an undeclared value is overwritten with its chosen target, not removed."""
-    if target.accepted:
+    if target.keeps_statements:
         return True
     is_undeclared = target.kind is Kind.UNDECLARED and target.expected_from in (
         ExpectedFrom.SNAPSHOT,

@@ -353,3 +353,25 @@ def test_terminal_plan_lists_the_writes_that_reopen_access_first() -> None:
     ]
     assert "WARNING" in lines[3]
     assert all(item.is_selected(name, SELECT_ALL) for name, item in plan.list_items())
+
+
+@pytest.mark.usefixtures("requests", "skip_writers")
+@pytest.mark.parametrize(
+    ("declared", "live", "is_reverted"),
+    [
+        ({"NatGatewayId": "nat-0a1b"}, {"GatewayId": "igw-0c2d"}, True),
+        ({"TransitGatewayId": "tgw-0a1b"}, {"GatewayId": "igw-0c2d"}, True),
+        ({"GatewayId": "vgw-0a1b"}, {"GatewayId": "igw-0c2d"}, True),
+        ({"GatewayId": "igw-0c2d"}, {"NatGatewayId": "nat-0a1b"}, False),
+        ({"GatewayId": "igw-0c2d"}, {"GatewayId": "igw-0e3f"}, False),
+        ({"NatGatewayId": "nat-0a1b"}, {"NetworkInterfaceId": "eni-0c2d"}, False),
+    ],
+)
+def test_route_is_marked_unless_its_revert_replaces_an_internet_gateway(
+    declared: dict[str, str], live: dict[str, str], is_reverted: bool
+) -> None:
+    route = {"RouteTableId": "rtb-0a1b", "DestinationCidrBlock": "0.0.0.0/0"}
+    plan = plan_stack(scan(make_record("EC2::Route", route | declared), route | live))
+    ((_, item),) = plan.list_items()
+    assert item.reopens_access is not is_reverted
+    assert bool(list_paths(limit_plan(plan, WHOLE_STACK))) is is_reverted
