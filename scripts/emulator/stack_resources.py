@@ -9,13 +9,15 @@ import json
 import secrets
 from typing import Any
 
-from ministack.services import cloudcontrol, dynamodb, ec2, iam
+from ministack.core.responses import get_region
+from ministack.services import cloudcontrol, dynamodb, ec2, iam, s3
 from ministack.services.cloudformation import provisioners
 
 _HANDLERS = provisioners._RESOURCE_HANDLERS
 _INTERFACE = "AWS::EC2::NetworkInterface"
 _original_create_table = _HANDLERS["AWS::DynamoDB::Table"]["create"]
 _original_create_role = _HANDLERS["AWS::IAM::Role"]["create"]
+_original_create_bucket = _HANDLERS["AWS::S3::Bucket"]["create"]
 
 
 def install() -> None:
@@ -23,6 +25,7 @@ def install() -> None:
     _HANDLERS["AWS::IAM::Role"]["create"] = _create_role
     _HANDLERS["AWS::EC2::SecurityGroupIngress"] = {"create": _create_rule, "delete": _delete_rule}
     _HANDLERS["AWS::DynamoDB::Table"]["create"] = _create_table
+    _HANDLERS["AWS::S3::Bucket"]["create"] = _create_bucket
     _HANDLERS[_INTERFACE] = {"create": _create_interface, "delete": _delete_interface}
     ec2._ACTION_MAP["ReplaceRoute"] = _replace_route
 
@@ -32,6 +35,14 @@ def _create_role(logical_id: str, properties: dict[str, Any], stack_name: str) -
     if boundary := properties.get("PermissionsBoundary"):
         iam._roles[name]["PermissionsBoundary"] = boundary
     return name, attributes
+
+
+def _create_bucket(logical_id: str, properties: dict[str, Any], stack_name: str) -> Any:
+    name, attributes = _original_create_bucket(logical_id, properties, stack_name)
+    if lock := properties.get("ObjectLockConfiguration"):
+        retention = lock.get("Rule", {}).get("DefaultRetention")
+        s3._bucket_object_lock[name] = {"enabled": True, "default_retention": retention}
+    return name, attributes | {"DualStackDomainName": f"{name}.s3.dualstack.{get_region()}.amazonaws.com"}
 
 
 def _create_table(logical_id: str, properties: dict[str, Any], stack_name: str) -> Any:

@@ -64,6 +64,21 @@ class RunNames:
         return f"{self.sample}-import"
 
     @property
+    def probe(self) -> str:
+        """The stack of `templates/probe.yaml`, and its bucket."""
+        return f"{self.sample}-probe"
+
+    @property
+    def control(self) -> str:
+        """The log group that is edited through Cloud Control. It has no stack."""
+        return f"{self.sample}-control"
+
+    @property
+    def denied(self) -> str:
+        """The schedule whose role may not invoke its target. It has no stack."""
+        return f"{self.sample}-denied"
+
+    @property
     def access(self) -> str:
         """The stack of `templates/access.yaml`."""
         return f"dwaccess-{self.run_id}"
@@ -99,7 +114,7 @@ class RunNames:
     @property
     def stacks(self) -> tuple[str, ...]:
         """All stacks, in an order in which they can be deleted."""
-        return self.access, *self.deployment_stacks, self.sample, self.network, self.imported
+        return self.access, *self.deployment_stacks, self.sample, self.network, self.imported, self.probe
 
     @property
     def cleanup_command(self) -> str:

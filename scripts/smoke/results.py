@@ -53,6 +53,17 @@ ASSUMPTIONS: Final = {
     "The schedule of a listed stack starts a scan.": ("listed schedule",),
     "The start, status and history pages are in the bucket.": ("pages",),
     "The digest arrives, and its page is in the bucket.": ("digest",),
+    "A state machine's log line arrives in its encrypted log group.": ("workflow log",),
+    "The distributed maps write their results under Object Lock.": ("map results",),
+    "Conditional writes work with a KMS key, and under the deployed roles.": ("conditions", "replaced"),
+    "A schedule's failed invocation reaches the encrypted dead-letter queue.": ("dead letter",),
+    "An SNS filter policy can select an alert.": ("attribute filter", "body filter"),
+    "CloudTrail tells Cloud Control's edit from a stack update.": ("Cloud Control record", "handler record"),
+    "Driftwarden evaluates a template as CloudFormation does.": ("attributes", "scalars", "list"),
+    "A stack event has no secret.": ("NoEcho event", "nested NoEcho", "reference"),
+    "An output is not masked.": ("NoEcho output",),
+    "A stack's description is as current by name as by ARN.": ("by name",),
+    "The approval gate catches the error of a nested start under a used name.": ("used name",),
 }
 """The names of the checks of each assumption."""
 TESTER_ASSUMPTIONS: Final = {

@@ -19,7 +19,7 @@ from driftwarden.core.errors import DriftwardenError, RoleNotAssumed
 from driftwarden.core.model import ResourceState
 from scripts.demo.walkthrough import Inbox
 from scripts.polling import poll, retry
-from scripts.smoke.sample_types import Ids, SampleType
+from scripts.smoke.sample_types import SampleType
 from scripts.smoke.stacks import Stack
 
 UPDATED_RETENTION: Final = "3"
@@ -44,11 +44,11 @@ class Sample:
     stack: Stack
 
     def create(self) -> None:
-        self.stack.create({"RetentionDays": "1"}, TemplateBody=_read_template("sample"))
+        self.stack.create({"RetentionDays": "1"}, TemplateBody=read_template("sample"))
 
     def update(self) -> None:
         """Change the retention of the resource `Log`."""
-        self.stack.update({"RetentionDays": UPDATED_RETENTION}, TemplateBody=_read_template("sample"))
+        self.stack.update({"RetentionDays": UPDATED_RETENTION}, TemplateBody=read_template("sample"))
 
     def upload_code(self, role: str) -> str:
         """Replace the function's code as the named role, and return the new `CodeSha256`."""
@@ -66,7 +66,7 @@ class Sample:
 
 def create_network(stack: Stack) -> None:
     """Create the stack of `templates/network.yaml`."""
-    stack.create({}, TemplateBody=_read_template("network"))
+    stack.create({}, TemplateBody=read_template("network"))
 
 
 def edit_resource(stack: Stack, sample: SampleType, seconds: float) -> Edit:
@@ -75,7 +75,7 @@ def edit_resource(stack: Stack, sample: SampleType, seconds: float) -> Edit:
     Raises:
         DriftwardenError: No read showed it within `seconds`, so that none could confirm a revert.
     """
-    ids = _fetch_physical_ids(stack)
+    ids = stack.fetch_physical_ids()
     client = stack.clients.retrying_client(sample.service)
     deployed = sample.read(client, ids)
     sample.edit(client, ids)
@@ -112,8 +112,13 @@ def create_access(stack: Stack, outputs: Mapping[str, str], function_name: str) 
     policies = ("ViewerPolicyArn", "RequesterPolicyArn", "ApproverPolicyArn")
     parameters = {name: outputs[name] for name in (*topics, *policies)} | {"FunctionName": function_name}
     callers = ",".join(list_principal_arns(stack.clients.caller_arn))
-    stack.create(parameters | {"CallerArns": callers}, TemplateBody=_read_template("access"))
-    return Inbox(stack.clients.retrying_client("sqs"), _fetch_physical_ids(stack)["Inbox"])
+    stack.create(parameters | {"CallerArns": callers}, TemplateBody=read_template("access"))
+    return open_inbox(stack, "Inbox")
+
+
+def open_inbox(stack: Stack, logical_id: str) -> Inbox:
+    """Return a queue of the stack of `templates/access.yaml`."""
+    return Inbox(stack.clients.retrying_client("sqs"), stack.fetch_physical_ids()[logical_id])
 
 
 def assume_new_role(clients: Clients, name: str) -> Clients:
@@ -135,9 +140,6 @@ def list_principal_arns(caller_arn: str) -> list[str]:
     return [f"{prefix}:role/{path}{role.replace(',', '?')}" for path in ("", "*/")]
 
 
-def _read_template(name: str) -> str:
+def read_template(name: str) -> str:
+    """Return the text of a YAML file in `templates/`."""
     return (_TEMPLATES / f"{name}.yaml").read_text(encoding="utf-8")
-
-
-def _fetch_physical_ids(stack: Stack) -> Ids:
-    return {row["LogicalResourceId"]: row["PhysicalResourceId"] for row in stack.list_resources()}

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import Any, Final
@@ -57,6 +57,19 @@ class Stack:
         pages = self.clients.get_paginator("cloudformation", "list_stack_resources")
         return list(pages.paginate(StackName=self.name).search("StackResourceSummaries"))
 
+    def fetch_physical_ids(self) -> dict[str, str]:
+        """Return the physical ids by logical id."""
+        return {row["LogicalResourceId"]: row["PhysicalResourceId"] for row in self.list_resources()}
+
+    def read_outputs(self) -> dict[str, str]:
+        """Return the values of the outputs by name."""
+        outputs = (self.describe() or {}).get("Outputs", ())
+        return {item["OutputKey"]: item["OutputValue"] for item in outputs}
+
+    def read_status(self, stack_id: str) -> str:
+        """Return the status, given an id or a name. Only its id finds a stack that has been deleted."""
+        return str(self._client.describe_stacks(StackName=stack_id)["Stacks"][0]["StackStatus"])
+
     def list_events(self) -> list[Item]:
         """Return each `StackEvent`, oldest first."""
         return self._list_events(self.name, after="")
@@ -68,8 +81,15 @@ class Stack:
 
     def update(self, parameters: Mapping[str, str], **template: str | bool) -> None:
         """Update the stack from a `TemplateBody`, or with `UsePreviousTemplate`."""
+        with self.updating(parameters, **template):
+            pass
+
+    @contextmanager
+    def updating(self, parameters: Mapping[str, str], **template: str | bool) -> Iterator[None]:
+        """Like `update`, but run the `with` block as soon as the update has started."""
         last = self._read_last_event()
         self._client.update_stack(**self._build_request(parameters), **template)
+        yield
         self._follow(last["StackId"], last["EventId"], "UPDATE_COMPLETE")
 
     def check_created(self) -> None:
@@ -109,7 +129,7 @@ class Stack:
         stack = self.describe()
         if stack and _is_busy(stack["StackStatus"]):
             self.log(f"Waiting for {self.name}, which is {stack['StackStatus']} ...")
-            poll(lambda: not _is_busy(self._read_status(stack["StackId"])), _TIMEOUT_SECONDS)
+            poll(lambda: not _is_busy(self.read_status(stack["StackId"])), _TIMEOUT_SECONDS)
         return self.describe()
 
     @property
@@ -126,10 +146,6 @@ class Stack:
             # Lets CloudFormation recognize a retry of this request.
             "ClientRequestToken": f"driftwarden-{uuid.uuid4()}",
         }
-
-    def _read_status(self, stack_id: str) -> str:
-        """Only its id finds a stack that has been deleted."""
-        return str(self._client.describe_stacks(StackName=stack_id)["Stacks"][0]["StackStatus"])
 
     def _read_last_event(self) -> Item:
         event: Item = self._client.describe_stack_events(StackName=self.name)["StackEvents"][0]
@@ -149,7 +165,7 @@ class Stack:
 
         def has_ended() -> bool:
             nonlocal status, last_event_id
-            status = self._read_status(stack_id)
+            status = self.read_status(stack_id)
             # Until the operation has an event, the status can still be that of the previous one.
             is_final = status == "DELETE_COMPLETE" or (bool(events) and not status.endswith("_IN_PROGRESS"))
             new = self._list_events(stack_id, after=last_event_id)

@@ -16,6 +16,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
+from uuid import uuid4
 
 import pytest
 from botocore.credentials import AssumeRoleProvider
@@ -26,13 +27,14 @@ from driftwarden.core.findings import ExpectedFrom
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.remediation.model.status import RevertStatus
+from driftwarden.storage.s3 import ReportBucket
 from driftwarden_cdk.fleet.definition import FleetMachineProps, build_fleet_definition
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.walkthrough import CheckFailed, Inbox
 from scripts.emulator.server import ACCOUNT, Emulator
 from scripts.polling import poll
 from scripts.smoke import samples
-from scripts.smoke.checks import deployment, events, messages, reverts, scans, workflows
+from scripts.smoke.checks import deployment, events, messages, reverts, scans, storage, workflows
 from scripts.smoke.recording import record_scan
 from scripts.smoke.results import Verdict
 from scripts.smoke.stacks import Stack
@@ -181,6 +183,144 @@ def test_alarm_and_alert_that_do_not_arrive_fail(emulator: Emulator, clients: Cl
     assert messages.check_alarm(clients, "silent", inbox, 0).verdict is Verdict.FAILS
     with pytest.raises(CheckFailed, match="No alert"):
         messages.receive_alert(inbox, "id", 0)
+
+
+def test_filter_must_admit_the_alert_and_no_digest(
+    emulator: Emulator, clients: Clients, topic: str, inbox: Inbox
+) -> None:
+    alert, digest = {"kind": "drift"}, {"kind": "digest"}
+    for message in (digest, alert):
+        emulator.client("sns").publish(TopicArn=topic, Message=json.dumps(message))
+    queues = (
+        samples.open_inbox(Stack(clients, "access", print), name) for name in ("BodyInbox", "AttributeInbox")
+    )
+    by_body, by_attribute = queues
+    assert messages.check_filter(by_body, alert, 60).verdict is Verdict.HOLDS
+    assert "digest passed" in messages.check_filter(inbox, alert, 60).evidence, "It has no filter"
+    assert messages.check_filter(by_attribute, alert, 0).verdict is Verdict.FAILS, (
+        "The alert has no attribute"
+    )
+
+
+def test_only_the_event_of_the_denied_schedule_counts(emulator: Emulator, clients: Clients) -> None:
+    sqs, scheduler = emulator.client("sqs"), emulator.client("scheduler")
+    url = sqs.create_queue(QueueName="failures")["QueueUrl"]
+    queue = f"arn:aws:sqs:{clients.region}:{ACCOUNT}:failures"
+    scheduler.create_schedule(
+        Name="deployed",
+        State="DISABLED",
+        ScheduleExpression="rate(1 hour)",
+        FlexibleTimeWindow={"Mode": "OFF"},
+        Target={"Arn": queue, "RoleArn": ROLE, "DeadLetterConfig": {"Arn": queue}},
+    )
+    messages.create_denied_schedule(clients, "denied", "deployed")
+    target = scheduler.get_schedule(Name="denied")["Target"]
+    assert (target["RoleArn"], target["DeadLetterConfig"]) == (ROLE, {"Arn": queue})
+
+    sqs.send_message(QueueUrl=url, MessageBody='{"Payload": "{}"}')
+    assert messages.check_dead_letter(clients, url, "denied", 0).verdict is Verdict.FAILS
+    sqs.send_message(QueueUrl=url, MessageBody=json.dumps({"Payload": target["Input"]}))
+    assert messages.check_dead_letter(clients, url, "denied", 60).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("name", "is_logged", "key", "verdict"),
+    [
+        ("logged", True, "key", Verdict.HOLDS),
+        ("unlogged", False, "key", Verdict.FAILS),
+        ("unencrypted", True, "", Verdict.NOT_CHECKED),
+    ],
+)
+def test_encrypted_log_group_must_have_a_line_of_the_run(
+    emulator: Emulator, clients: Clients, *, name: str, is_logged: bool, key: str, verdict: Verdict
+) -> None:
+    logs, client = emulator.client("logs"), emulator.client("stepfunctions")
+    options = {}
+    if key:
+        options["kmsKeyId"] = emulator.client("kms").create_key()["KeyMetadata"]["Arn"]
+    logs.create_log_group(logGroupName=name, **options)
+    group = {"logGroupArn": f"arn:aws:logs:{clients.region}:{ACCOUNT}:log-group:{name}:*"}
+    machine = client.create_state_machine(
+        name=name,
+        roleArn=ROLE,
+        definition=json.dumps({"StartAt": "End", "States": {"End": {"Type": "Succeed"}}}),
+        loggingConfiguration={"level": "ALL", "destinations": [{"cloudWatchLogsLogGroup": group}]},
+    )["stateMachineArn"]
+    arn = client.start_execution(stateMachineArn=machine)["executionArn"]
+    lines = ["Permissions are set correctly", json.dumps({"execution_arn": f"{arn}-other"})]
+    if is_logged:
+        lines.append(json.dumps({"execution_arn": arn}))
+    stream, time = {"logGroupName": name, "logStreamName": "states"}, int(NOW.timestamp() * 1000)
+    logs.create_log_stream(**stream)
+    logs.put_log_events(**stream, logEvents=[{"timestamp": time, "message": line} for line in lines])
+    assert workflows.check_log_line(clients, arn, 0).verdict is verdict
+
+
+def create_bucket(clients: Clients, *, is_locked: bool = True, algorithm: str = "aws:kms") -> ReportBucket:
+    bucket = ReportBucket(clients, f"reports-{uuid4()}")
+    s3, name = bucket.client, bucket.bucket_params
+    s3.create_bucket(**name, ObjectLockEnabledForBucket=True)
+    rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": algorithm}}
+    s3.put_bucket_encryption(**name, ServerSideEncryptionConfiguration={"Rules": [rule]})
+    if is_locked:
+        lock = {
+            "ObjectLockEnabled": "Enabled",
+            "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}},
+        }
+        s3.put_object_lock_configuration(**name, ObjectLockConfiguration=lock)
+    return bucket
+
+
+@pytest.mark.parametrize(
+    ("inner", "is_locked", "verdict"),
+    [
+        ("run/0/results/id/manifest.json", True, Verdict.HOLDS),
+        ("run/0/stacks.jsonl", True, Verdict.FAILS),
+        ("other/0/results/id/manifest.json", True, Verdict.FAILS),
+        ("run/0/results/id/manifest.json", False, Verdict.NOT_CHECKED),
+    ],
+)
+def test_both_maps_must_write_locked_results(
+    clients: Clients, *, inner: str, is_locked: bool, verdict: Verdict
+) -> None:
+    bucket = create_bucket(clients, is_locked=is_locked)
+    for key in ("run/results/id/manifest.json", inner):
+        bucket.put(key, b"{}")
+    assert storage.check_locked_results(bucket, "run/").verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("operation", "etag", "evidence"),
+    [
+        ("PutObject", "", "accepted a write"),
+        ("PutObject", '"other"', "refused a write"),
+        ("DeleteObject", "", "accepted a deletion"),
+        ("DeleteObject", '"other"', "refused a deletion"),
+    ],
+)
+def test_condition_that_is_ignored_or_never_met_fails(
+    clients: Clients, operation: str, etag: str, evidence: str
+) -> None:
+    def replace_condition(params: dict[str, Any], **_: Any) -> None:
+        if params.pop("IfMatch", None) and etag:
+            params["IfMatch"] = etag
+
+    bucket = create_bucket(clients)
+    bucket.client.meta.events.register(f"provide-client-params.s3.{operation}", replace_condition)
+    result = storage.check_conditions(bucket)
+    assert (result.verdict, evidence in result.evidence) == (Verdict.FAILS, True), result
+
+
+def test_conditions_without_a_key_prove_nothing(clients: Clients) -> None:
+    assert storage.check_conditions(create_bucket(clients, algorithm="AES256")).verdict is Verdict.NOT_CHECKED
+
+
+def test_history_and_digest_state_must_each_be_replaced(clients: Clients) -> None:
+    bucket, verdicts = create_bucket(clients), []
+    for key in ("findings/a", "findings/b", "digest/state.json", "digest/state.json", "findings/a"):
+        bucket.put(key, b"{}")
+        verdicts.append(storage.check_replaced_objects(bucket).verdict)
+    assert verdicts == [*[Verdict.FAILS] * 4, Verdict.HOLDS]
 
 
 def test_only_a_run_with_the_input_of_the_schedule_counts(emulator: Emulator, clients: Clients) -> None:

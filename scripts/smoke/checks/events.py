@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.cloudtrail.attribution.events import get_resource_names, parse_write_event
-from driftwarden.cloudtrail.attribution.operations import is_invoked_by
+from driftwarden.cloudtrail.attribution.operations import TrailRecord, get_field, is_invoked_by
 from driftwarden.cloudtrail.attribution.resource_names import targets_resource
 from driftwarden.cloudtrail.event_history import EventHistory, EventHistoryError
+from driftwarden.cloudtrail.event_sources import CLOUD_CONTROL
 from driftwarden.core.code_check import CODE_HASH
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.stacks import SourceKind, StackRef
@@ -77,6 +79,47 @@ def _look_up(clients: Clients, edit: Edit, operation: str) -> tuple[Mapping[str,
         if targets_resource(record, edit.resource) and not is_invoked_by(record, "cloudformation"):
             return record, is_complete
     return None, is_complete
+
+
+def find_record(
+    clients: Clients, operation: str, name: str, time: datetime, seconds: float
+) -> TrailRecord | None:
+    """Return the record of an operation on the named resource around `time`, until `seconds` after it.
+
+    Raises:
+        EventHistoryError: The last lookup failed.
+    """
+    window = (format_timestamp(time - _CLOCK_SKEW), format_timestamp(time + _CLOCK_SKEW))
+
+    def look_up() -> TrailRecord | None:
+        records = EventHistory(clients).iter_records(clients.region, window, operation=operation)
+        return next((record for record in records if name in json.dumps(record)), None)
+
+    def try_look_up() -> TrailRecord | None:
+        with suppress(EventHistoryError):  # The deployment shares the quota of two requests a second.
+            return look_up()
+        return None
+
+    return poll(try_look_up, subtract_elapsed(seconds, time)) or look_up()
+
+
+def check_cloud_control_record(record: TrailRecord | None, resource_type: str) -> Result:
+    """Check the record of an UpdateResource request, from whose fields a scanner learns the service."""
+    if record is None:
+        return Result(Verdict.FAILS, "Event history has no UpdateResource that names the resource.")
+    source = get_field(record, "eventSource")
+    type_name = get_field(record, "requestParameters", "typeName")
+    verdict = Verdict.HOLDS if (source, type_name) == (CLOUD_CONTROL, resource_type) else Verdict.FAILS
+    return Result(verdict, f"UpdateResource has the source {source}, and the typeName {type_name or 'none'}.")
+
+
+def check_handler_record(record: TrailRecord | None) -> Result:
+    """Check that the write of Cloud Control's handler cannot be mistaken for that of a stack update."""
+    if record is None:
+        return Result(Verdict.NOT_CHECKED, "Event history has no write of the handler.")
+    verdict = Verdict.FAILS if is_invoked_by(record, "cloudformation") else Verdict.HOLDS
+    caller = get_field(record, "userIdentity", "invokedBy") or "no service"
+    return Result(verdict, f"The handler's write was invoked by {caller}.")
 
 
 def check_author(clients: Clients, stack: str, *, code_hash: str, role: str, seconds: float) -> Result:

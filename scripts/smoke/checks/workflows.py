@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
+from driftwarden_cdk.shared.asl import EXECUTION_EXISTS_ERRORS
 from scripts.polling import poll
 from scripts.smoke.results import Result, Verdict
 
@@ -70,6 +71,39 @@ def _check_scans(client: Any, map_run: dict[str, Any]) -> Result:
     if has_failure or not succeeded:
         return Result(Verdict.FAILS, evidence)
     return Result(Verdict.HOLDS, evidence)
+
+
+def check_log_line(clients: Clients, execution: str, seconds: float) -> Result:
+    """Wait for a line about an execution. AWS also writes a line of its own to test the log group."""
+    client = clients.retrying_client("stepfunctions")
+    machine = client.describe_execution(executionArn=execution)["stateMachineArn"]
+    (destination,) = client.describe_state_machine(stateMachineArn=machine)["loggingConfiguration"][
+        "destinations"
+    ]
+    name = destination["cloudWatchLogsLogGroup"]["logGroupArn"].partition(":log-group:")[2].removesuffix(":*")
+    pages = clients.get_paginator("logs", "filter_log_events").paginate(logGroupName=name)
+    if not poll(lambda: any(f'"{execution}"' in line for line in pages.search("events[].message")), seconds):
+        return Result(
+            Verdict.FAILS, f"The run has ended, but {name} has no line of it after {seconds:.0f} s."
+        )
+    groups = clients.retrying_client("logs").describe_log_groups(logGroupNamePrefix=name)["logGroups"]
+    if not any(group["logGroupName"] == name and group.get("kmsKeyId") for group in groups):
+        return Result(Verdict.NOT_CHECKED, f"The log group {name} has a line of the run, but no KMS key.")
+    return Result(Verdict.HOLDS, f"The log group {name} has a KMS key, and a line of the run.")
+
+
+def check_used_name(clients: Clients, machine: str, seconds: float) -> Result:
+    """Run a state machine whose only task starts an execution under a name that is in use."""
+    client = clients.retrying_client("stepfunctions")
+    arn = client.start_execution(stateMachineArn=machine, input="{}")["executionArn"]
+    poll(lambda: client.describe_execution(executionArn=arn)["status"] != "RUNNING", seconds)
+    run = client.describe_execution(executionArn=arn)
+    error = run.get("error", "")
+    if error in EXECUTION_EXISTS_ERRORS:
+        return Result(Verdict.HOLDS, f"The error is {error}.")
+    if "AccessDenied" in error or run["status"] == "RUNNING":
+        return Result(Verdict.NOT_CHECKED, f"The execution is {run['status']}. {error}")
+    return Result(Verdict.FAILS, f"The execution is {run['status']}, with the error {error or 'none'}.")
 
 
 def check_schedule(clients: Clients, machine: str, seconds: float) -> Result:

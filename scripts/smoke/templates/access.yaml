@@ -1,4 +1,4 @@
-Description: A queue that receives the messages of Driftwarden's smoke test, and the roles that the test assumes.
+Description: The queues that receive the messages of Driftwarden's smoke test, and the roles that the test assumes.
 Parameters:
   AlertsTopicArn: {Type: String}
   AlarmsTopicArn: {Type: String}
@@ -12,6 +12,8 @@ Parameters:
     Description: Patterns of the user or role that runs the test. Nobody else can assume the roles.
 Resources:
   Inbox: {Type: AWS::SQS::Queue}
+  AttributeInbox: {Type: AWS::SQS::Queue}
+  BodyInbox: {Type: AWS::SQS::Queue}
   QueuePolicy:
     Type: AWS::SQS::QueuePolicy
     Properties:
@@ -25,10 +27,53 @@ Resources:
             Resource: !GetAtt Inbox.Arn
             Condition:
               ArnEquals: {aws:SourceArn: [!Ref AlertsTopicArn, !Ref AlarmsTopicArn, !Ref ApprovalsTopicArn]}
+  AttributePolicy:
+    Type: AWS::SQS::QueuePolicy
+    Properties:
+      Queues: [!Ref AttributeInbox]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Principal: {Service: sns.amazonaws.com}
+            Action: sqs:SendMessage
+            Resource: !GetAtt AttributeInbox.Arn
+            Condition:
+              ArnEquals: {aws:SourceArn: !Ref AlertsTopicArn}
+  BodyPolicy:
+    Type: AWS::SQS::QueuePolicy
+    Properties:
+      Queues: [!Ref BodyInbox]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Principal: {Service: sns.amazonaws.com}
+            Action: sqs:SendMessage
+            Resource: !GetAtt BodyInbox.Arn
+            Condition:
+              ArnEquals: {aws:SourceArn: !Ref AlertsTopicArn}
   Alerts:
     Type: AWS::SNS::Subscription
     DependsOn: QueuePolicy
     Properties: {TopicArn: !Ref AlertsTopicArn, Protocol: sqs, Endpoint: !GetAtt Inbox.Arn}
+  AlertsByAttribute:
+    Type: AWS::SNS::Subscription
+    DependsOn: AttributePolicy
+    Properties:
+      TopicArn: !Ref AlertsTopicArn
+      Protocol: sqs
+      Endpoint: !GetAtt AttributeInbox.Arn
+      FilterPolicy: {kind: [{anything-but: [digest]}]}
+  AlertsByBody:
+    Type: AWS::SNS::Subscription
+    DependsOn: BodyPolicy
+    Properties:
+      TopicArn: !Ref AlertsTopicArn
+      Protocol: sqs
+      Endpoint: !GetAtt BodyInbox.Arn
+      FilterPolicyScope: MessageBody
+      FilterPolicy: {kind: [{anything-but: [digest]}]}
   Alarms:
     Type: AWS::SNS::Subscription
     DependsOn: QueuePolicy

@@ -162,3 +162,18 @@ Resources:
     Properties:
       TopicName: !Ref AWS::StackName
       DisplayName: Sample
+# The attributes that Driftwarden derives without asking AWS.
+Outputs:
+  AlarmArn: {Value: !GetAtt Alarm.Arn}
+  BucketArn: {Value: !GetAtt Bucket.Arn}
+  BucketDomainName: {Value: !GetAtt Bucket.DomainName}
+  BucketDualStackDomainName: {Value: !GetAtt Bucket.DualStackDomainName}
+  BucketRegionalDomainName: {Value: !GetAtt Bucket.RegionalDomainName}
+  FunctionArn: {Value: !GetAtt Function.Arn}
+  LogArn: {Value: !GetAtt Log.Arn}
+  QueueArn: {Value: !GetAtt Queue.Arn}
+  QueueName: {Value: !GetAtt Queue.QueueName}
+  RoleArn: {Value: !GetAtt Role.Arn}
+  RuleArn: {Value: !GetAtt Rule.Arn}
+  TableArn: {Value: !GetAtt Table.Arn}
+  TopicName: {Value: !GetAtt Topic.TopicName}

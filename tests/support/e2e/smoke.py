@@ -90,5 +90,8 @@ def list_resources(emulator: Emulator) -> dict[str, list[str]]:
         "tables": search("dynamodb", "list_tables", "TableNames"),
         "users": search("iam", "list_users", "Users[].UserName"),
         "log groups": search("logs", "describe_log_groups", "logGroups[].logGroupName"),
+        "schedules": search("scheduler", "list_schedules", "Schedules[].Name"),
+        "secrets": search("secretsmanager", "list_secrets", "SecretList[].Name"),
+        "state machines": search("stepfunctions", "list_state_machines", "stateMachines[].name"),
         "keys": [key for key in keys if kms.describe_key(KeyId=key)["KeyMetadata"]["KeyState"] == "Enabled"],
     }

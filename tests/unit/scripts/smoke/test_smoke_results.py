@@ -182,7 +182,7 @@ def test_exported_credentials_must_last_until_the_cleanup(
 
 
 def test_edit_that_no_read_shows_is_an_error() -> None:
-    stack = Mock(list_resources=lambda: [{"LogicalResourceId": "Queue", "PhysicalResourceId": "url"}])
+    stack = Mock(fetch_physical_ids=lambda: {"Queue": "url"})
     stack.clients.retrying_client().get_queue_attributes.return_value = {"Attributes": {"DelaySeconds": "5"}}
     with pytest.raises(DriftwardenError, match="unchanged"):
         samples.edit_resource(stack, QUEUE, 0)

@@ -98,7 +98,7 @@ def finish(smoke: run.SmokeRun) -> tuple[int, list[str]]:
     cleanup = Mock(deletion=held, result=held, failures=[])
     status = command._run_test(smoke, cleanup)
     cleanup.run.assert_called_once()
-    return status, [row["verdict"] for row in json.loads(REPORT.read_text())["table"][37:]]
+    return status, [row["verdict"] for row in json.loads(REPORT.read_text())["table"][len(ASSUMPTIONS) :]]
 
 
 @pytest.mark.parametrize(
