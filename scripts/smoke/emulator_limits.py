@@ -27,6 +27,7 @@ _UNSUPPORTED: Final = {
     **dict.fromkeys(
         ("Cloud Control record", "handler record"), "The emulator runs no Cloud Control handler."
     ),
+    "import": "The emulator's events of an import have no properties.",
     "scalars": "The emulator reads YAML with PyYAML, and writes a boolean as Python does.",
     "reference": "The emulator's stack events have the value of a dynamic reference.",
     "workflow log": "The emulator's state machines write no log.",

@@ -234,26 +234,18 @@ def test_only_the_event_of_the_denied_schedule_counts(emulator: Emulator, client
 def test_encrypted_log_group_must_have_a_line_of_the_run(
     emulator: Emulator, clients: Clients, *, name: str, is_logged: bool, key: str, verdict: Verdict
 ) -> None:
-    logs, client = emulator.client("logs"), emulator.client("stepfunctions")
+    logs, arn = emulator.client("logs"), f"arn:aws:states:{clients.region}:{ACCOUNT}:execution:fleet:smoke"
     options = {}
     if key:
         options["kmsKeyId"] = emulator.client("kms").create_key()["KeyMetadata"]["Arn"]
     logs.create_log_group(logGroupName=name, **options)
-    group = {"logGroupArn": f"arn:aws:logs:{clients.region}:{ACCOUNT}:log-group:{name}:*"}
-    machine = client.create_state_machine(
-        name=name,
-        roleArn=ROLE,
-        definition=json.dumps({"StartAt": "End", "States": {"End": {"Type": "Succeed"}}}),
-        loggingConfiguration={"level": "ALL", "destinations": [{"cloudWatchLogsLogGroup": group}]},
-    )["stateMachineArn"]
-    arn = client.start_execution(stateMachineArn=machine)["executionArn"]
     lines = ["Permissions are set correctly", json.dumps({"execution_arn": f"{arn}-other"})]
     if is_logged:
         lines.append(json.dumps({"execution_arn": arn}))
     stream, time = {"logGroupName": name, "logStreamName": "states"}, int(NOW.timestamp() * 1000)
     logs.create_log_stream(**stream)
     logs.put_log_events(**stream, logEvents=[{"timestamp": time, "message": line} for line in lines])
-    assert workflows.check_log_line(clients, arn, 0).verdict is verdict
+    assert workflows.check_log_line(clients, name, arn, 0).verdict is verdict
 
 
 def create_bucket(clients: Clients, *, is_locked: bool = True, algorithm: str = "aws:kms") -> ReportBucket:

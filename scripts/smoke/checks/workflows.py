@@ -73,23 +73,17 @@ def _check_scans(client: Any, map_run: dict[str, Any]) -> Result:
     return Result(Verdict.HOLDS, evidence)
 
 
-def check_log_line(clients: Clients, execution: str, seconds: float) -> Result:
-    """Wait for a line about an execution. AWS also writes a line of its own to test the log group."""
-    client = clients.retrying_client("stepfunctions")
-    machine = client.describe_execution(executionArn=execution)["stateMachineArn"]
-    (destination,) = client.describe_state_machine(stateMachineArn=machine)["loggingConfiguration"][
-        "destinations"
-    ]
-    name = destination["cloudWatchLogsLogGroup"]["logGroupArn"].partition(":log-group:")[2].removesuffix(":*")
+def check_log_line(clients: Clients, name: str, execution: str, seconds: float) -> Result:
+    """Wait for a line about an execution in the named log group, to which AWS also writes a test line."""
     pages = clients.get_paginator("logs", "filter_log_events").paginate(logGroupName=name)
     if not poll(lambda: any(f'"{execution}"' in line for line in pages.search("events[].message")), seconds):
         return Result(
-            Verdict.FAILS, f"The run has ended, but {name} has no line of it after {seconds:.0f} s."
+            Verdict.FAILS, f"The run has ended, but the log has no line of it after {seconds:.0f} s."
         )
     groups = clients.retrying_client("logs").describe_log_groups(logGroupNamePrefix=name)["logGroups"]
     if not any(group["logGroupName"] == name and group.get("kmsKeyId") for group in groups):
-        return Result(Verdict.NOT_CHECKED, f"The log group {name} has a line of the run, but no KMS key.")
-    return Result(Verdict.HOLDS, f"The log group {name} has a KMS key, and a line of the run.")
+        return Result(Verdict.NOT_CHECKED, "The log group has a line of the run, but no KMS key.")
+    return Result(Verdict.HOLDS, "The log group has a KMS key, and a line of the run.")
 
 
 def check_used_name(clients: Clients, machine: str, seconds: float) -> Result:
