@@ -155,8 +155,8 @@ def test_request_spares_only_what_another_known_author_added(deploy, name):
     assert policy.read() == sort(*left)
 
 
-@pytest.mark.parametrize(("person", "left"), [(None, [FREEZE]), ("ann", [FREEZE]), ("eve", [])])
-def test_earlier_command_spares_a_new_denial_unless_the_intruder_added_it(deploy, person, left):
+@pytest.mark.parametrize(("person", "left"), [(None, []), ("ann", [FREEZE]), ("eve", [])])
+def test_earlier_command_spares_a_new_denial_only_of_another_known_author(deploy, person, left):
     policy = deploy(READ)
     policy.edit("eve", READ, ADMIN)
     policy.edit(person, READ, ADMIN, LOGS, FREEZE, is_scanned=False)

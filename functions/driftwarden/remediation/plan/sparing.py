@@ -183,15 +183,13 @@ class _AuthorSplit:
         edit = self._edit
         if len(self._shown) != len(edit.live):
             return set()  # A mask hides the statements.
-        unscanned = self._list_unscanned_denials()
         critical = edit.list_critical_grants(self._scope)
-        foreign, own = self._split_parts(unscanned, critical)
+        foreign = self._find_foreign_parts(critical)
 
         def is_foreign(parts: set[str]) -> bool:
             return bool(parts) and parts <= foreign
 
         spared = {position for position in edit.added if is_foreign(self._hash_added(position))}
-        spared |= {position for position in unscanned if own.isdisjoint(self._hash_added(position))}
         if any(not is_allow(item) and position not in spared for position, item in edit.added.items()):
             # The `Deny` that is removed may be what contains another person's grant.
             spared = {position for position in spared if not is_allow(edit.added[position])}
@@ -216,31 +214,26 @@ class _AuthorSplit:
             return set()
         if tracked is None or not tracked.is_open or has_redacted_value(tracked.live_hash, self._finding):
             return set()
-        # A declared `Deny` that was edited may have been weakened.
-        lost = [item for item in self._edit.missing.values() if not is_allow(item)]
         return {
             position
             for position, item in self._edit.added.items()
-            if not (is_allow(item) or _shares_sid(item, lost))
-            and not self._hash_added(position).issubset(tracked.value.denials)
+            if not is_allow(item) and not self._hash_added(position).issubset(tracked.value.denials)
         }
 
-    def _split_parts(
-        self, unscanned: Collection[int], critical: Collection[int]
-    ) -> tuple[set[str], set[str]]:
-        """Return the parts that known other people added, and those of the most severe change's author."""
+    def _find_foreign_parts(self, critical: Collection[int]) -> set[str]:
+        """Return the parts that only known people other than the most severe change's author added."""
         finding = self._finding
         author = self._authors.find(ItemKey(finding.logical_id, finding.path))
-        minor = hash_minor_parts(finding).union(*map(self._hash_added, unscanned))
+        # No command was offered for a `Deny` that is newer than the last scan.
+        minor = hash_minor_parts(finding).union(*map(self._hash_added, self._list_unscanned_denials()))
         if critical:  # The finding rates only whole statements, and not one that was edited in place.
             minor = self._parts.difference(*map(self._hash_added, critical))
         # Of a grant and a `Deny` that are equally severe, the grant is the one to undo.
         if self._parts - minor - (denials := hash_denials(finding)):
             minor |= denials
         if author is None or not (leading := set(map(identify_author, author.list_suspects(minor)))):
-            return set(), set()
-        own = _collect_parts(author, leading.__contains__)
-        return _collect_parts(author, bool) - own - _collect_parts(author, lambda name: not name), own
+            return set()
+        return _collect_parts(author, bool) - _collect_parts(author, lambda name: not name or name in leading)
 
     def _list_replaced(self, spared: Collection[int]) -> set[int]:
         """Return the missing statements of which a spared statement is the edited form."""
