@@ -177,6 +177,25 @@
   requests:
     - ModifyTargetGroupAttributes: {TargetGroupArn: *group, Attributes: [*round, *slow]}
 
+- name: throughput-mode-selected-alone
+  why: The mode provisioned needs a throughput, which EFS hides in other modes.
+  source: https://docs.aws.amazon.com/efs/latest/APIReference/API_UpdateFileSystem.html
+  resourceType: AWS::EFS::FileSystem
+  physicalId: fs-11111111
+  properties: {ThroughputMode: provisioned, ProvisionedThroughputInMibps: 8}
+  responses:
+    DescribeFileSystems:
+      FileSystems:
+        - {FileSystemId: fs-11111111, LifeCycleState: available, ThroughputMode: provisioned, ProvisionedThroughputInMibps: 8}
+    DescribeFileSystemPolicy: PolicyNotFound
+  edit:
+    DescribeFileSystems.FileSystems.0.ThroughputMode: elastic
+    DescribeFileSystems.FileSystems.0.ProvisionedThroughputInMibps: null
+  options: [--only, "It:ThroughputMode"]
+  requests:
+    - UpdateFileSystem: {FileSystemId: fs-11111111, ThroughputMode: provisioned, ProvisionedThroughputInMibps: 8}
+  says: also sets ProvisionedThroughputInMibps
+
 - name: coupled-port-is-not-selected
   why: A target serves one protocol on a port, so the plan must warn that the edited port stays.
   resourceType: AWS::ElasticLoadBalancingV2::TargetGroup

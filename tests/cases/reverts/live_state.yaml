@@ -141,6 +141,80 @@
         {Bucket: assets, ExpectedBucketOwner: "123456789012", AccessControlPolicy: {Owner: *owner, Grants: [*own]}}
     - PutBucketOwnershipControls: {Bucket: assets, ExpectedBucketOwner: "123456789012", OwnershipControls: *enforced}
 
+- <<: *acl
+  name: bucket-ownership-selected-without-grant
+  options: [--only, "It:OwnershipControls"]
+  requests: []
+  says: S3 does not disable ACLs
+  status: 2
+
+- <<: *acl
+  name: bucket-ownership-changed-for-cloudfront-logs
+  why: CloudFront's grant is no finding, so no revert removes it, and ACLs cannot be disabled.
+  edit:
+    GetBucketOwnershipControls.OwnershipControls.Rules.0.ObjectOwnership: ObjectWriter
+    GetBucketAcl.Grants:
+      - *own
+      - Grantee: {Type: CanonicalUser, ID: c4c1ede66af53448b93c283ce9448c4ba468c9432aa01d700d3878632f77d2d0}
+        Permission: FULL_CONTROL
+  requests: []
+  says: S3 does not disable ACLs
+  status: 2
+
+- name: bucket-replication-without-versioning
+  why: Replication needs versioning.
+  source: behavioral/s3/check_bucket_replication_requires_versioning_rejected.py
+  resourceType: AWS::S3::Bucket
+  physicalId: assets
+  properties:
+    VersioningConfiguration: {Status: Enabled}
+    ReplicationConfiguration:
+      Role: arn:aws:iam::123456789012:role/copy
+      Rules: [{Status: Enabled, Destination: {Bucket: "arn:aws:s3:::copies"}}]
+  responses: {<<: *bucket, GetBucketVersioning: {Status: Enabled}}
+  edit: {GetBucketVersioning.Status: Suspended, GetBucketReplication: ReplicationConfigurationNotFoundError}
+  options: [--only, "It:ReplicationConfiguration"]
+  requests: []
+  says: versioning cannot be suspended or off
+  status: 2
+
+- name: capacity-provider-in-use
+  why: ECS does not remove a provider that a service uses.
+  source: behavioral/ecs/check_capacity_provider_removal_while_in_use_rejected.py
+  resourceType: AWS::ECS::Cluster
+  physicalId: shop
+  properties: {CapacityProviders: [FARGATE]}
+  responses:
+    DescribeClusters:
+      clusters: [{clusterName: shop, clusterArn: shop, status: ACTIVE, capacityProviders: [FARGATE]}]
+    ListServices: {serviceArns: [*arn]}
+    DescribeServices: {services: [{serviceName: web, capacityProviderStrategy: [{capacityProvider: FARGATE_SPOT}]}]}
+  edit: {DescribeClusters.clusters.0.capacityProviders: [FARGATE, FARGATE_SPOT]}
+  options: [--only, "It:CapacityProviders"]
+  requests: []
+  says: while the service web uses it
+  status: 2
+
+- name: function-signing-enforced
+  why: An enforced code signing configuration rejects unsigned layers, so it is removed first.
+  source: behavioral/lambda/check_update_function_configuration_signature_errors.py
+  resourceType: AWS::Lambda::Function
+  physicalId: worker
+  properties: {Layers: [&layer "arn:aws:lambda:us-east-1:123456789012:layer:tools:1"]}
+  responses:
+    GetFunction:
+      Configuration:
+        {FunctionName: worker, PackageType: Zip, State: Active, LastUpdateStatus: Successful, Layers: [{Arn: *layer}]}
+    GetFunctionCodeSigningConfig: {}
+    GetPolicy: ResourceNotFoundException
+  edit:
+    GetFunction.Configuration.Layers: []
+    GetFunctionCodeSigningConfig.CodeSigningConfigArn: arn:aws:lambda:us-east-1:123456789012:code-signing-config:csc-1
+  options: [--only, "It:Layers", --only, "It:CodeSigningConfigArn"]
+  requests:
+    - DeleteFunctionCodeSigningConfig: {FunctionName: worker}
+    - UpdateFunctionConfiguration: {FunctionName: worker, Layers: [*layer]}
+
 - &trail
   name: trail-data-insights-added
   why: Data events cannot be dropped while Insights analyze them, so those Insights end first.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 from driftwarden.core.grouping import group_by
@@ -28,13 +28,21 @@ def get_setting(resource_type: str, values: Properties, path: PropertyPath) -> A
     return get_value(values, path)
 
 
-def list_companion_paths(resource_type: str) -> list[PropertyPath]:
-    """Return the paths that a revert may have to write without a finding (`Dependency.is_default`)."""
+def list_hidden_companions(
+    resource_type: str, live: Properties, edited: Collection[PropertyPath]
+) -> list[PropertyPath]:
+    """Return the paths of the companions that an edit at one of the `edited` paths hides (see `needs`)."""
     declaration = get_declaration(resource_type)
     if declaration is None:
         return []
-    companions = (item for item in declaration.dependencies if item.is_default)
-    return [split_path(resource_type, path) for item in companions for path in item.paths]
+    return [
+        split_path(resource_type, path)
+        for item in declaration.dependencies
+        if item.is_default
+        and any(overlaps(split_path(resource_type, cause), edited) for cause in item.on)
+        and not item.when(live)
+        for path in item.paths
+    ]
 
 
 def list_coupled_paths(resource_type: str, path: PropertyPath, live: Properties) -> list[PropertyPath]:

@@ -128,12 +128,14 @@ class _SelectionTrial:
             restored = planned.desired
         corrections = list_corrections(result, scan.scanner, scan.settings.only, paths)
         desired = apply_corrections(restored, list(corrections.values()))
-        return self._find_failing_removals(restored, corrections) or self._find_unshown(desired, items)
+        return self._find_failing_removals(restored, corrections, paths) or self._find_unshown(desired, items)
 
-    def _find_failing_removals(self, restored: DesiredProperties, corrections: Corrections) -> _Blockers:
+    def _find_failing_removals(
+        self, restored: DesiredProperties, corrections: Corrections, selected: frozenset[PropertyPath]
+    ) -> _Blockers:
         if not corrections:
             return {}
-        runner = DryRunner(self._result, self._check_access)
+        runner = DryRunner(self._result, self._check_access, selected=selected)
         first = runner.run(apply_corrections(restored, list(corrections.values()))).blocker
         if first is None:
             return {}

@@ -12,20 +12,21 @@ from typing import Any, NamedTuple
 from driftwarden.core.advice import DEPLOY_CHANGE
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.core.model import UNKNOWN, PropertyPath
-from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
+from driftwarden.core.property_paths import get_value, iter_nodes
 from driftwarden.remediation.write.update import is_unset
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.dependencies import Dependency
 from driftwarden.scan.resource.result import EvaluatedResource
 from driftwarden.scan.resource.trusted_values import is_trusted_value
 from driftwarden.secrets.by_path.placeholders import iter_placeholders
+from driftwarden.secrets.text.references import MASK
 
 
 class Companion(NamedTuple):
-    """The value to write, and a sentence that says where it comes from. With a `refusal`, there is none."""
+    """The value to write, and a sentence that says where it comes from. ABSENT writes nothing."""
 
-    value: Any = UNKNOWN
+    value: Any = ABSENT
     source: str = ""
     refusal: str = ""
 
@@ -44,7 +45,7 @@ def choose_companion(
         or default
     )
     live = get_value(result.compared.live, path)
-    if number.write(chosen.value) == number.write(live):  # A template can spell a boolean as text.
+    if number.write(chosen.value) == number.write(live):  # A template can spell a boolean or number as text.
         return chosen._replace(value=live)
     return chosen
 
@@ -60,7 +61,7 @@ def _find_declared(result: EvaluatedResource, path: PropertyPath) -> Companion |
     baseline = result.compared.masking_baseline
     resolved = [get_value(values, path) for values in (baseline.values, baseline.template_values)]
     value = next((item for item in resolved if not is_unset(item)), UNKNOWN)
-    if value is not UNKNOWN and not any(iter_placeholders(value)):
+    if UNKNOWN not in iter_nodes(value) and not any(iter_placeholders(value)):
         return Companion(value, "This is the expected value")
     if all(map(is_unset, (*resolved, get_value(result.record.properties, path)))):
         return None
@@ -73,16 +74,11 @@ def _find_declared(result: EvaluatedResource, path: PropertyPath) -> Companion |
 def _find_in_snapshot(
     result: EvaluatedResource, dependency: Dependency, path: PropertyPath
 ) -> Companion | None:
-    live = result.compared.live or {}
-    earlier = live
-    names = {path[0], *(cause.partition(".")[0] for cause in dependency.on)}
-    for change in result.memory.snapshot_changes:
-        if change.path[0] in names:
-            earlier = replace_value(earlier, change.path, change.expected)
+    earlier = result.memory.undeclared_values
     value = get_value(earlier, path)
-    # A snapshot from after the edit has only the value that the edit left behind.
-    is_before_edit = value != get_value(live, path) or dependency.when(earlier)
-    if is_unset(value) or not is_before_edit:
+    # A snapshot from after the edit has only the value that the edit left behind, or a mask in its place.
+    is_before_edit = value != get_value(result.compared.live, path) or dependency.when(earlier)
+    if is_unset(value) or value == MASK or not is_before_edit:
         return None
     return _check_trust(result, dependency, path, value, "the snapshot of an earlier scan")
 

@@ -178,8 +178,8 @@ class _DependentCollector:
         reason = dependency.reason
         if dependency.is_default:
             companion = choose_companion(self._result, dependency, path)
-            if companion.refusal:
-                update.refusal = companion.refusal
+            update.refusal = update.refusal or companion.refusal
+            if companion.value is ABSENT:
                 return
             value = companion.value
             reason = f"{reason}. {companion.source}"

@@ -14,7 +14,7 @@ from driftwarden.resources.spec.children import DeclaredBy, ParentType
 from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick, tag_list
-from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with
+from driftwarden.resources.spec.dependencies import Dependency, mutually_exclusive, only_with, required_by
 from driftwarden.resources.spec.logged_values import build_switch
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate, stack_expects
@@ -290,6 +290,9 @@ TRAIL = ResourceType(
         ),
         only_with(
             "CloudWatchLogsLogGroupArn", paths=("CloudWatchLogsRoleArn",), value="", evidence=CDKD_PROVIDER
+        ),
+        required_by(
+            "CloudWatchLogsLogGroupArn", path="CloudWatchLogsRoleArn", evidence="UpdateTrail reference"
         ),
     ),
     writes=(_UPDATE, _DELIVER, _END_INSIGHTS, _SELECT, _INSIGHTS, _TAGS, _START, _STOP),

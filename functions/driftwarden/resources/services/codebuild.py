@@ -20,7 +20,7 @@ from driftwarden.resources.spec.converters import (
     tag_list,
     to_request_value,
 )
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
@@ -398,7 +398,9 @@ PROJECT = ParentType(
     reverted_together=(("Environment.Image", "Environment.Type"),),
     dependencies=(
         only_with("Cache.Type", "S3", paths=("Cache.Location",), evidence="ProjectCache reference"),
+        required_by("Cache.Type", "S3", path="Cache.Location", evidence="ProjectCache reference"),
         only_with("Cache.Type", "LOCAL", paths=("Cache.Modes",), evidence="ProjectCache reference"),
+        required_by("Cache.Type", "LOCAL", path="Cache.Modes", evidence="ProjectCache reference"),
     ),
     writes=(_UPDATE_SOURCE, _UPDATE_ENVIRONMENT, _SETTINGS, _UPDATE_VISIBILITY, _UPDATE_WEBHOOK),
 )

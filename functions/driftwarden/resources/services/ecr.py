@@ -11,7 +11,7 @@ from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
 from driftwarden.resources.spec.citations import ERROR_MESSAGE, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.controllers import ControlledValue
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -195,6 +195,13 @@ REPOSITORY = ResourceType(
             "MUTABLE_WITH_EXCLUSION",
             paths=("ImageTagMutabilityExclusionFilters",),
             evidence=ERROR_MESSAGE,
+        ),
+        required_by(
+            "ImageTagMutability",
+            "IMMUTABLE_WITH_EXCLUSION",
+            "MUTABLE_WITH_EXCLUSION",
+            path="ImageTagMutabilityExclusionFilters",
+            evidence="PutImageTagMutability reference",
         ),
     ),
     has_data=True,

@@ -20,7 +20,7 @@ from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import json_document, map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.deletion import is_deleted_status
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
@@ -245,6 +245,12 @@ FILE_SYSTEM = ParentType(
             "ThroughputMode",
             "provisioned",
             paths=("ProvisionedThroughputInMibps",),
+            evidence="UpdateFileSystem reference",
+        ),
+        required_by(
+            "ThroughputMode",
+            "provisioned",
+            path="ProvisionedThroughputInMibps",
             evidence="UpdateFileSystem reference",
         ),
     ),

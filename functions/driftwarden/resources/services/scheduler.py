@@ -10,7 +10,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, convert_fields, iso_time, rename_fields
-from driftwarden.resources.spec.dependencies import Dependency, only_with
+from driftwarden.resources.spec.dependencies import Dependency, only_with, required_by
 from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
@@ -138,6 +138,12 @@ SCHEDULE = ResourceType(
             "FLEXIBLE",
             paths=("FlexibleTimeWindow.MaximumWindowInMinutes",),
             evidence=ERROR_MESSAGE,
+        ),
+        required_by(
+            "FlexibleTimeWindow.Mode",
+            "FLEXIBLE",
+            path="FlexibleTimeWindow.MaximumWindowInMinutes",
+            evidence="FlexibleTimeWindow reference",
         ),
         Dependency(
             ("StartDate",),

@@ -9,7 +9,7 @@ from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.spec.citations import CDKD_PROVIDER, RECORDED, TEMPLATE_REFERENCE, UNDOCUMENTED
 from driftwarden.resources.spec.converters import Converter, json_document, map_items, pick, tag_list, wrap_in
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.identity import id_after
@@ -158,6 +158,12 @@ STATE_MACHINE = ResourceType(
                 "EncryptionConfiguration.KmsDataKeyReusePeriodSeconds",
                 "EncryptionConfiguration.KmsKeyId",
             ),
+            evidence="EncryptionConfiguration reference",
+        ),
+        required_by(
+            "EncryptionConfiguration.Type",
+            "CUSTOMER_MANAGED_KMS_KEY",
+            path="EncryptionConfiguration.KmsKeyId",
             evidence="EncryptionConfiguration reference",
         ),
         only_with(

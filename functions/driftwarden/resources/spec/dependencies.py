@@ -72,23 +72,37 @@ def only_with(
     field: str, *values: Any, paths: tuple[str, ...], evidence: str, value: Any = ABSENT
 ) -> Dependency:
     """Declare fields that exist only while `field` has one of `values`, or any value if none are given."""
-    name = field.rpartition(".")[2]
-    # `number.write` turns any scalar into text, so that True equals "true".
-    allowed = [number.write(item) for item in values]
-
-    def has_conflict(properties: Properties) -> bool:
-        if not allowed:
-            return not is_set(properties, field)
-        return number.write(get_path(properties, field)) not in allowed
-
     return Dependency(
         paths,
         on=(field,),
-        when=has_conflict,
-        reason=f"it requires {name} {' or '.join(allowed)}".rstrip(),
+        when=lambda properties: not _has_value(properties, field, values),
+        reason=f"it requires {_format_setting(field, values)}",
         value=value,
         evidence=evidence,
     )
+
+
+def required_by(field: str, *values: Any, path: str, evidence: str) -> Dependency:
+    """Declare a companion without a default, which AWS needs while `field` is as in `only_with`."""
+    return needs(
+        path,
+        on=field,
+        when=lambda properties: _has_value(properties, field, values),
+        default=ABSENT,
+        reason=f"{_format_setting(field, values)} needs it",
+        evidence=evidence,
+    )
+
+
+def _has_value(properties: Properties, field: str, values: tuple[Any, ...]) -> bool:
+    if not values:
+        return is_set(properties, field)
+    # `number.write` turns any scalar into text, so that True equals "true".
+    return number.write(get_path(properties, field)) in map(number.write, values)
+
+
+def _format_setting(field: str, values: tuple[Any, ...]) -> str:
+    return f"{field.rpartition('.')[2]} {' or '.join(map(number.write, values))}".rstrip()
 
 
 def needs(
@@ -97,7 +111,7 @@ def needs(
     """Declare a companion: a field that AWS hides or changes when `on` is edited, and does not restore.
 
     It often has no finding of its own. A revert of `on` that meets `when` also writes its accepted, declared
-    or snapshot value, or else `default`.
+    or snapshot value, or else `default` unless that is ABSENT.
     """
     return Dependency(
         (path,), on=(on,), when=when, reason=reason, value=default, is_default=True, evidence=evidence

@@ -78,6 +78,10 @@ class CheckedUpdate(_ResourceContext, Protocol):
     def drifted(self) -> frozenset[str]:
         """The names of the drifted top-level properties."""
 
+    @property
+    def removed_children(self) -> frozenset[str]:
+        """The identities of the children that still exist, but are removed before this update is sent."""
+
     def get_desired(self, path: str) -> Any:
         """Return the desired value at a dotted path, or ABSENT."""
 

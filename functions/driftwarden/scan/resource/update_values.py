@@ -18,6 +18,7 @@ class UpdateValues:
         live: All live properties.
         drifted: Names of the top-level properties to write.
         omitted: Dotted paths of the fields that AWS removes or sets because others change. They are not sent.
+        removed_children: For a dry run, the identities of the children that are removed before the update.
     """
 
     def __init__(
@@ -37,6 +38,7 @@ class UpdateValues:
         self.live = live
         self.drifted = drifted
         self.omitted = omitted
+        self.removed_children: frozenset[str] = frozenset()
 
     @property
     def account(self) -> str:

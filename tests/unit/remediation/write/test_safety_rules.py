@@ -147,6 +147,9 @@ UNSAFE: Final = (
         "KMS::Key", "stays disabled", {"EnableKeyRotation": True, "Enabled": False}, live={"Enabled": False}
     ),
     UnsafeUpdate("Scheduler::Schedule", "in the past", {"EndDate": "2020-01-01T00:00:00Z"}),
+    UnsafeUpdate(
+        "ECS::Cluster", "uses it", {"CapacityProviders": ["a"]}, live={"CapacityProviders": ["a", "b"]}
+    ),
     UnsafeUpdate("ElastiCache::CacheCluster", "pending", {"SnapshotRetentionLimit": 1}, PENDING),
     UnsafeUpdate(
         "ApiGateway::Authorizer", "IdentitySource", {"AuthorizerResultTtlInSeconds": 60, "Type": "REQUEST"}
@@ -227,10 +230,12 @@ def test_check_prevents_the_write(
     calls, responses = requests
     responses["DescribeScalableTargets"] = {"ScalableTargets": [{}]}
     responses["DescribePolicies"] = {"ScalingPolicies": [{}]}
+    responses["ListServices"] = {"serviceArns": [SERVICE_ARN]}
+    responses["DescribeServices"] = {"services": [{"capacityProviderStrategy": [{"capacityProvider": "b"}]}]}
     monkeypatch.setattr(update_module, "refresh_main_response", lambda c: c.responses.update(main=case.main))
     with pytest.raises(UpdateFailed, match=case.message):
         apply_update(case.build(api))
-    assert all(operation.startswith("Describe") for operation, _ in calls)
+    assert all(operation.startswith(("Describe", "List")) for operation, _ in calls)
 
 
 @pytest.mark.parametrize(

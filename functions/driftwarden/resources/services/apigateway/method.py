@@ -25,7 +25,7 @@ from driftwarden.resources.spec.citations import (
     UNDOCUMENTED,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
 from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
 from driftwarden.resources.spec.reads import Call
@@ -200,6 +200,12 @@ METHOD = ResourceType(
     dependencies=(
         only_with(
             "AuthorizationType", *sorted(_WITH_AUTHORIZER), paths=("AuthorizerId",), evidence=CDKD_PROVIDER
+        ),
+        required_by(
+            "AuthorizationType",
+            *sorted(_WITH_AUTHORIZER),
+            path="AuthorizerId",
+            evidence="PutMethod reference",
         ),
         only_with(
             "AuthorizationType",

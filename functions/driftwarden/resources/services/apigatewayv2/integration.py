@@ -10,7 +10,7 @@ from driftwarden.resources.services.apigatewayv2 import shared
 from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, read_only_if
 from driftwarden.resources.spec.reads import Call
@@ -150,6 +150,9 @@ INTEGRATION = ResourceType(
     dependencies=(
         only_with(
             "ConnectionType", "VPC_LINK", paths=("ConnectionId",), evidence="UpdateIntegration reference"
+        ),
+        required_by(
+            "ConnectionType", "VPC_LINK", path="ConnectionId", evidence="UpdateIntegration reference"
         ),
     ),
     follow_up=shared.require_deployment("Description"),

@@ -14,7 +14,7 @@ from driftwarden.resources.services.apigatewayv2.shared import (
     require_deployment,
 )
 from driftwarden.resources.spec.citations import CDKD_READER, ERROR_MESSAGE, LIVE_REVERT, SCHEMA_DESCRIPTION
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
@@ -113,6 +113,12 @@ ROUTE = ResourceType(
             "AuthorizationType",
             *sorted(_WITH_AUTHORIZER),
             paths=("AuthorizerId",),
+            evidence="UpdateRoute reference",
+        ),
+        required_by(
+            "AuthorizationType",
+            *sorted(_WITH_AUTHORIZER),
+            path="AuthorizerId",
             evidence="UpdateRoute reference",
         ),
         only_with("AuthorizationType", "JWT", paths=("AuthorizationScopes",), evidence=ERROR_MESSAGE),

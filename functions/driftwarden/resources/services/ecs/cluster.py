@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import batched
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import UNKNOWN, ResourceState
 from driftwarden.resources.services.ecs import dependencies, requests
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
@@ -20,6 +22,7 @@ from driftwarden.resources.spec.citations import SCHEMA_DEFAULT, TERRAFORM
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, tag_list
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.protocols import CheckedUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup, list_or_empty, refers_to
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -27,8 +30,41 @@ from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import RevertWarning, removes_elements
 from driftwarden.resources.spec.writes import RequestBody, Write
 
+_DESCRIBED_PER_REQUEST: Final = 10
+
+
+def _iter_services(update: CheckedUpdate) -> Iterator[Any]:
+    request = {"cluster": update.id, "maxResults": 100}
+    while True:
+        page = update.call_read("ListServices", request)
+        for arns in batched(page.get("serviceArns", ()), _DESCRIBED_PER_REQUEST, strict=False):
+            described = update.call_read("DescribeServices", {"cluster": update.id, "services": list(arns)})
+            yield from described.get("services", ())
+        if not page.get("nextToken"):
+            return
+        request = {**request, "nextToken": page["nextToken"]}
+
+
+def _check_providers_unused(update: CheckedUpdate) -> None:
+    desired, live = update.get_values("CapacityProviders", ())
+    removed = {*live} - {*desired}
+    if not removed:
+        return
+    for service in _iter_services(update):
+        if used := removed & {
+            item["capacityProvider"] for item in service.get("capacityProviderStrategy", ())
+        }:
+            raise UpdateFailed(
+                f"ECS does not remove the capacity provider {min(used)} while the service "
+                f"{service.get('serviceName')} uses it. Change or revert that service first"
+            )
+
+
 _CLUSTER_CAPACITY_PROVIDERS = Write(
-    "PutClusterCapacityProviders", {"cluster": "{clusterArn}"}, body=RequestBody.ALL_PROPERTIES
+    "PutClusterCapacityProviders",
+    {"cluster": "{clusterArn}"},
+    body=RequestBody.ALL_PROPERTIES,
+    check=_check_providers_unused,
 )
 _CLUSTER = Write("UpdateCluster", {"cluster": "{clusterArn}"})
 _CLUSTER_TAGS = requests.build_tag_write("{clusterArn}")
@@ -106,6 +142,7 @@ CLUSTER = ParentType(
             max_names=100,
         ),
     ),
+    update_read_calls=(Call("ListServices"), Call("DescribeServices")),
     children=_CLUSTER_CHILDREN,
     properties={
         "CapacityProviders": Prop(

@@ -7,7 +7,13 @@ from typing import Any, Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.citations import ERROR_MESSAGE, UNDOCUMENTED
-from driftwarden.resources.spec.dependencies import Dependency, excluded_by, get_number, only_with
+from driftwarden.resources.spec.dependencies import (
+    Dependency,
+    excluded_by,
+    get_number,
+    only_with,
+    required_by,
+)
 from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.siblings import list_or_empty
 
@@ -46,6 +52,12 @@ CLUSTER_DEPENDENCIES: Final = (
         "OVERRIDE",
         paths=("Configuration.ExecuteCommandConfiguration.LogConfiguration",),
         evidence=UNDOCUMENTED,
+    ),
+    required_by(
+        "Configuration.ExecuteCommandConfiguration.Logging",
+        "OVERRIDE",
+        path="Configuration.ExecuteCommandConfiguration.LogConfiguration",
+        evidence="ExecuteCommandConfiguration reference",
     ),
 )
 

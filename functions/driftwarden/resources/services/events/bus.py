@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
@@ -37,19 +37,25 @@ def _check_queue_stays(update: CheckedUpdate) -> None:
         )
 
 
-def _drop_unchanged_blanks(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in request.items() if value != "" or update.differs(name)}
+def _drop_needless_resets(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
+    """Do not clear a field that has no value."""
+    return {
+        name: value
+        for name, value in request.items()
+        if name == "Name" or update.differs(name) or update.live.get(name)
+    }
 
 
 # The reference says that a bus without KmsKeyIdentifier gets an AWS owned key, so unchanged values are
-# resent. Other omitted fields are kept, and an empty text clears one.
+# resent. Other omitted fields are kept.
 _BUS = Write(
     "UpdateEventBus",
     {"Name": "{id}"},
     body=RequestBody.ALL_PROPERTIES,
     check=_check_queue_stays,
-    finalize_request=_drop_unchanged_blanks,
+    finalize_request=_drop_needless_resets,
 )
+_NO_LOGS: Final = {"IncludeDetail": "NONE", "Level": "OFF"}
 _PERMISSION = Write("PutPermission", {"EventBusName": "{id}"})
 _REMOVE_PERMISSION = Write(
     "RemovePermission",
@@ -192,7 +198,8 @@ EVENT_BUS = ParentType(
         "LogConfig": Prop(
             non_empty(pick("IncludeDetail", "Level")),
             write=_BUS,
-            initial_value={"IncludeDetail": "NONE", "Level": "OFF"},
+            unset=_NO_LOGS,
+            initial_value=_NO_LOGS,
             evidence=RECORDED,
         ),
         "Name": Prop(),

@@ -6,7 +6,7 @@ from typing import Final
 
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.citations import ERROR_MESSAGE
-from driftwarden.resources.spec.dependencies import Dependency, only_with
+from driftwarden.resources.spec.dependencies import Dependency, only_with, required_by
 from driftwarden.resources.spec.responses import get_list
 
 FUNCTION_DEPENDENCIES: Final = (
@@ -20,6 +20,12 @@ FUNCTION_DEPENDENCIES: Final = (
         "RuntimeManagementConfig.UpdateRuntimeOn",
         "Manual",
         paths=("RuntimeManagementConfig.RuntimeVersionArn",),
+        evidence="PutRuntimeManagementConfig reference",
+    ),
+    required_by(
+        "RuntimeManagementConfig.UpdateRuntimeOn",
+        "Manual",
+        path="RuntimeManagementConfig.RuntimeVersionArn",
         evidence="PutRuntimeManagementConfig reference",
     ),
     only_with(

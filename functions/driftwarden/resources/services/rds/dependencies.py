@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from driftwarden.core.model import UNKNOWN, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.citations import ERROR_MESSAGE
-from driftwarden.resources.spec.dependencies import Dependency, get_number, only_with
+from driftwarden.resources.spec.dependencies import Dependency, get_number, needs, only_with, required_by
 from driftwarden.resources.spec.protocols import ResourceUpdate
 
 _GP3_THRESHOLDS: Final = {"oracle": 200, "sqlserver": 0}
@@ -96,6 +96,14 @@ def _build_monitoring_dependencies(
             reason="it requires a MonitoringInterval above 0",
             evidence="ModifyDBInstance reference",
         ),
+        needs(
+            "MonitoringRoleArn",
+            on="MonitoringInterval",
+            when=lambda database: bool(get_number(database, "MonitoringInterval", 0)),
+            default=ABSENT,
+            reason="a MonitoringInterval above 0 needs it",
+            evidence="ModifyDBInstance reference",
+        ),
         only_with(
             insights_enabled_property, True, paths=(kms_key_property, _RETENTION), evidence=ERROR_MESSAGE
         ),
@@ -113,6 +121,7 @@ def _build_monitoring_dependencies(
 
 INSTANCE_DEPENDENCIES: Final = (
     only_with("StorageType", "gp3", "io1", "io2", paths=("Iops",), evidence="ModifyDBInstance reference"),
+    required_by("StorageType", "io1", "io2", path="Iops", evidence="ModifyDBInstance reference"),
     only_with("StorageType", "gp3", paths=("StorageThroughput",), evidence="ModifyDBInstance reference"),
     Dependency(
         ("Iops", "StorageThroughput"),

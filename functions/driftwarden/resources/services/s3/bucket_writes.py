@@ -16,6 +16,7 @@ from driftwarden.resources.services.s3.bucket_requests import (
     keep_undeclared_hold,
     serialize_config,
 )
+from driftwarden.resources.services.s3.children import check_no_grants
 from driftwarden.resources.services.s3.metadata import ABAC
 from driftwarden.resources.services.s3.owner import OWN_BUCKET
 from driftwarden.resources.spec.converters import Converter
@@ -77,11 +78,13 @@ def _enables_versioning(update: CheckedUpdate) -> bool:
     return bool(update.get_desired("VersioningConfiguration.Status") == "Enabled")
 
 
-def _check_versioning_unused(update: CheckedUpdate) -> None:
-    """S3 does not suspend versioning for a bucket that replicates or locks objects."""
+def _check_versioning(update: CheckedUpdate) -> None:
+    """A bucket that replicates or locks objects needs versioning, whichever of the two is reverted."""
     for name in ("ObjectLockConfiguration", "ReplicationConfiguration"):
         if not (_enables_versioning(update) or update.is_unset(name)):
-            raise UpdateFailed(f"versioning cannot be suspended while the bucket has its {name}")
+            raise UpdateFailed(
+                f"versioning cannot be suspended or off while the bucket has its {name}. Revert both together"
+            )
 
 
 def _build_write(operation: str, action: str, **options: Any) -> Write:
@@ -91,7 +94,9 @@ def _build_write(operation: str, action: str, **options: Any) -> Write:
 
 PUBLIC_ACCESS: Final = _build_write("PutPublicAccessBlock", "PutBucketPublicAccessBlock")
 VERSIONING_ON: Final = Write("PutBucketVersioning", OWN_BUCKET, when=_enables_versioning)
-OWNERSHIP: Final = _build_write("PutBucketOwnershipControls", "PutBucketOwnershipControls")
+OWNERSHIP: Final = _build_write(
+    "PutBucketOwnershipControls", "PutBucketOwnershipControls", check=check_no_grants
+)
 DELETE_OWNERSHIP: Final = _build_write("DeleteBucketOwnershipControls", "PutBucketOwnershipControls")
 ENCRYPTION: Final = _build_write("PutBucketEncryption", "PutEncryptionConfiguration")
 DELETE_ENCRYPTION: Final = _build_write("DeleteBucketEncryption", "PutEncryptionConfiguration")
@@ -119,11 +124,15 @@ REPLICATION: Final = _build_write(
     "PutBucketReplication",
     "PutReplicationConfiguration",
     body=RequestBody.CUSTOM,
+    check=_check_versioning,
     finalize_request=build_replication_request,
 )
 DELETE_REPLICATION: Final = _build_write("DeleteBucketReplication", "PutReplicationConfiguration")
 OBJECT_LOCK: Final = _build_write(
-    "PutObjectLockConfiguration", "PutBucketObjectLockConfiguration", finalize_request=keep_undeclared_hold
+    "PutObjectLockConfiguration",
+    "PutBucketObjectLockConfiguration",
+    check=_check_versioning,
+    finalize_request=keep_undeclared_hold,
 )
 ACCELERATION: Final = _build_write("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
 BY_ID: Final = CustomWrite(
@@ -145,7 +154,7 @@ VERSIONING_OFF: Final = Write(
     "PutBucketVersioning",
     OWN_BUCKET,
     when=lambda update: not _enables_versioning(update),
-    check=_check_versioning_unused,
+    check=_check_versioning,
 )
 
 WRITES: Final[tuple[AnyWrite, ...]] = (
