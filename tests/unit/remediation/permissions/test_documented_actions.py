@@ -72,6 +72,7 @@ NOT_GRANTED = {
     "It applies to directory buckets, but the request is for a general purpose bucket": (
         "*Bucket* s3express:*Configuration",
         "*BucketPolicy s3express:*",
+        "*agResource s3express:*agResource",
         "GetObject s3express:CreateSession",
         "HeadBucket s3express:CreateSession",
         "PutBucketEncryption kms:*",
