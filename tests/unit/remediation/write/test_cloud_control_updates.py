@@ -82,6 +82,12 @@ def test_a_type_without_an_update_handler_is_not_updatable(requests: Stubs, code
         run_revert({"State": "DISABLED"}, {"State": "ENABLED"})
 
 
+def test_an_immediate_refusal_of_a_property_is_not_updatable(requests: Stubs) -> None:
+    requests[1]["UpdateResource"] = "NotUpdatableException"
+    with pytest.raises(UpdateNotSupported):
+        run_revert({"Name": "a"}, {"Name": "b"})
+
+
 def test_a_property_that_cannot_change_is_not_updatable(requests: Stubs) -> None:
     requests[1]["UpdateResource"] = make_progress_event(
         "FAILED", ErrorCode="NotUpdatable", StatusMessage="createOnly"
