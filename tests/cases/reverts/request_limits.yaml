@@ -33,3 +33,47 @@
     - AddListenerCertificates: {ListenerArn: *listener, Certificates: [*shop]}
     - AddListenerCertificates: {ListenerArn: *listener, Certificates: [*blog]}
   says: applied, not yet confirmed
+
+- name: eleven-zone-tags-removed
+  why: A request sets at most 10 tags of a hosted zone.
+  source: https://docs.aws.amazon.com/Route53/latest/APIReference/API_ChangeTagsForResource.html
+  resourceType: AWS::Route53::HostedZone
+  physicalId: Z1
+  properties:
+    Name: example.com.
+    HostedZoneTags: &tags
+      [&a {Key: a, Value: x}, &b {Key: b, Value: x}, &c {Key: c, Value: x}, &d {Key: d, Value: x},
+       &e {Key: e, Value: x}, &f {Key: f, Value: x}, &g {Key: g, Value: x}, &h {Key: h, Value: x},
+       &i {Key: i, Value: x}, &j {Key: j, Value: x}, &k {Key: k, Value: x}]
+  responses:
+    GetHostedZone: {HostedZone: {Id: /hostedzone/Z1, Name: example.com.}}
+    ListTagsForResource: {ResourceTagSet: {Tags: *tags}}
+  edit: {ListTagsForResource.ResourceTagSet.Tags: []}
+  requests:
+    - ChangeTagsForResource: {ResourceType: hostedzone, ResourceId: Z1, AddTags: [*a, *b, *c, *d, *e, *f, *g, *h, *i, *j]}
+    - ChangeTagsForResource: {ResourceType: hostedzone, ResourceId: Z1, AddTags: [*k]}
+
+- name: rule-replaced-in-a-full-security-group
+  why: A full group accepts a rule only after one of the same address family is revoked.
+  source: behavioral/ec2/check_security_group_rules_quota_is_enforced_per_direction_at_the_accounts_own_limit_rejected.py
+  resourceType: AWS::EC2::SecurityGroup
+  physicalId: sg-1
+  properties:
+    GroupDescription: web
+    VpcId: vpc-1
+    SecurityGroupIngress: [{<<: &https {IpProtocol: tcp, FromPort: 443, ToPort: 443}, CidrIp: 10.0.0.0/16}]
+  responses:
+    DescribeSecurityGroups:
+      SecurityGroups:
+        - {GroupId: sg-1, Description: web, VpcId: vpc-1, IpPermissions: [&office {<<: *https, IpRanges: [{CidrIp: 10.0.0.0/16}]}]}
+  edit:
+    DescribeSecurityGroups.SecurityGroups.0.IpPermissions:
+      - &ipv4 {<<: *https, IpRanges: [{CidrIp: 0.0.0.0/0}]}
+      - &ipv6 {<<: *https, Ipv6Ranges: [{CidrIpv6: "::/0"}]}
+  rejections: {AuthorizeSecurityGroupIngress: [RulesPerSecurityGroupLimitExceeded]}
+  options: ["--only=It:SecurityGroupIngress"]
+  requests:
+    - AuthorizeSecurityGroupIngress: {GroupId: sg-1, IpPermissions: [*office]}
+    - RevokeSecurityGroupIngress: {GroupId: sg-1, IpPermissions: [*ipv4]}
+    - AuthorizeSecurityGroupIngress: {GroupId: sg-1, IpPermissions: [*office]}
+    - RevokeSecurityGroupIngress: {GroupId: sg-1, IpPermissions: [*ipv6]}

@@ -65,3 +65,39 @@
   requests: []
   says: only for an authorizer with an IdentitySource
   status: 2
+
+- &mapped
+  name: added-stage-with-a-base-path-mapping
+  why: API Gateway does not delete a stage that a custom domain maps to.
+  source: behavioral/apigateway/check_delete_stage_with_base_path_mapping_conflict.py
+  <<: *api
+  properties: *regional
+  responses:
+    GetResource: {<<: *regional, RestApiId: a1b2c3d4e5}
+    GetStages: {item: []}
+    GetDomainNames: {items: [{domainName: api.example.com}]}
+    GetBasePathMappings: {items: [{basePath: v2, restApiId: a1b2c3d4e5, stage: beta}]}
+  edit: {GetStages.item: [{stageName: beta}]}
+  options: ["--only=It:Stages.beta"]
+  requests: []
+  says: Remove the mapping from api.example.com
+  status: 2
+
+- <<: *mapped
+  name: added-stage-beside-a-mapped-one
+  why: Only a mapping to the stage itself keeps it.
+  edit: {GetStages.item: [{stageName: test}]}
+  options: ["--only=It:Stages.test"]
+  requests: &delete-stage
+    - DeleteStage: {restApiId: a1b2c3d4e5, stageName: test}
+  says: ""
+  status: 0
+
+- <<: *mapped
+  name: added-stage-whose-domains-cannot-be-listed
+  why: A caller who may delete the stage need not be allowed to list the domains.
+  edit: {GetStages.item: [{stageName: test}], GetDomainNames: AccessDeniedException}
+  options: ["--only=It:Stages.test"]
+  requests: *delete-stage
+  says: ""
+  status: 0

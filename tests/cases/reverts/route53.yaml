@@ -12,3 +12,19 @@
     - ChangeResourceRecordSets:
         HostedZoneId: Z1
         ChangeBatch: {Changes: [{Action: UPSERT, ResourceRecordSet: *simple}]}
+
+- name: simple-record-replaced-by-weighted-records
+  why: A weighted record is another record, and a simple one cannot exist beside it.
+  source: behavioral/route53/check_record_without_set_identifier_at_the_name_and_type_of_a_weighted_set_rejected.py
+  resourceType: AWS::Route53::RecordSet
+  physicalId: www.example.com
+  properties: {HostedZoneId: Z1, Name: www.example.com., Type: A, TTL: "60", ResourceRecords: [192.0.2.1]}
+  responses:
+    ListResourceRecordSets: {ResourceRecordSets: [*simple]}
+  edit:
+    ListResourceRecordSets.ResourceRecordSets:
+      - {<<: *simple, SetIdentifier: blue, Weight: 1, ResourceRecords: [{Value: 192.0.2.2}]}
+      - {<<: *simple, SetIdentifier: green, Weight: 1, ResourceRecords: [{Value: 192.0.2.3}]}
+  requests: []
+  says: deleted
+  status: 2

@@ -17,6 +17,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.remediation.write.requests import build_request, serialize_value
 from driftwarden.remediation.write.update import UpdateContext
 from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.quotas import add_or_swap
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.writes import ListWrite
 
@@ -53,9 +54,11 @@ def add_elements(write: ListWrite, update: UpdateContext, path: str, prop: Prop)
         return []
 
     extra = _split_requests(write, to_remove)
+    add = partial(_add, write, update)
+    remove = partial(_remove, write, update)
     for added in _split_requests(write, to_add):
-        _add_or_swap(write, update, added, extra)
-    return [partial(_remove, write, update, removed) for removed in extra]
+        add_or_swap(added, extra, add=add, remove=remove, limit_code=write.limit_exceeded_code)
+    return [partial(remove, removed) for removed in extra]
 
 
 def _diff_elements(write: ListWrite, update: UpdateContext, path: str) -> tuple[list[Any], list[Any]]:
@@ -101,26 +104,6 @@ def _split_requests(write: ListWrite, elements: list[Any]) -> list[Any]:
         return [elements]
     size = write.batched
     return [elements[start : start + size] for start in range(0, len(elements), size)]
-
-
-def _add_or_swap(write: ListWrite, update: UpdateContext, added: Any, extra: list[Any]) -> None:
-    """Add an element or a batch, making room for it if the list has reached its quota.
-
-    In that case, remove an entry of `extra` (the pending removals) and try again. If that fails too, restore
-    the removed entry.
-    """
-    try:
-        _add(write, update, added)
-    except UpdateFailed as error:
-        if not extra or not write.limit_exceeded_code or error.code != write.limit_exceeded_code:
-            raise
-        removed = extra.pop()
-        _remove(write, update, removed)
-        try:
-            _add(write, update, added)
-        except UpdateFailed:
-            _add(write, update, removed)
-            raise
 
 
 def _add(write: ListWrite, update: UpdateContext, added: Any) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import batched
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateWithheld
@@ -65,10 +66,10 @@ def send_tags(write: TagWrite, update: UpdateContext) -> None:
             write.untag,
             build_request(update, write.untag, params, {keys_path: write.serialize_keys(to_remove)}),
         )
-    if to_set:
-        pairs = serialize_value(
-            write.serialize_tags, [{"Key": key, "Value": value} for key, value in sorted(to_set.items())]
-        )
+    if not to_set:
+        return
+    for batch in batched(sorted(to_set.items()), write.max_tags or len(to_set), strict=False):
+        pairs = serialize_value(write.serialize_tags, [{"Key": key, "Value": value} for key, value in batch])
         update.call(write.tag, build_request(update, write.tag, params, {tags_path: pairs}))
 
 

@@ -103,6 +103,7 @@ class TagWrite:
         keys_path: Dotted request field for the keys to remove. Defaults to `TagKeys`, likewise.
         serialize_tags: Converts `[{Key, Value}]` to the request format.
         serialize_keys: Converts a list of keys to the request format.
+        max_tags: The most tags that one request can set, if a resource can have more.
         actions: IAM actions of both operations, if they are not `prefix:operation`.
     """
 
@@ -114,6 +115,7 @@ class TagWrite:
     keys_path: str = ""
     serialize_tags: Callable[[Any], Any] = tag_list
     serialize_keys: Callable[[list[str]], Any] = as_is
+    max_tags: int | None = None
     actions: tuple[str, str] | None = None
 
 

@@ -198,7 +198,8 @@ def test_record_of_group_with_a_secret_name_is_not_reported_as_deleted(zone: Zon
 
 
 def stub_record_set(**fields: Any) -> tuple[ResourceState, dict[str, Any]]:
-    record = make_record("Route53::RecordSet", physical_id="Z1|www.shop.example.|A")
+    declared = {name: value for name, value in fields.items() if name == "SetIdentifier"}
+    record = make_record("Route53::RecordSet", declared, physical_id="Z1|www.shop.example.|A")
     listed = {"Name": "www.shop.example.", "Type": "A", **fields}
     return record, {"ListResourceRecordSets": {"ResourceRecordSets": [listed]}}
 

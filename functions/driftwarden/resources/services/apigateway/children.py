@@ -17,6 +17,7 @@ from driftwarden.resources.spec.children import (
     join_properties,
     list_call,
 )
+from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.expansion import is_defined_in
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.value_pairs import pair_fields
@@ -28,6 +29,10 @@ LIST_RESOURCES = list_call("GetResources", {**_API, "limit": 500, "embed": ["met
 LIST_AUTHORIZERS = list_call("GetAuthorizers", _API, "items")
 _GET_METHOD = Call("GetMethod", _API)
 _LIST_USAGE_PLANS = list_call("GetUsagePlans", {"limit": 500}, "items")
+# If these cannot be listed, the stage is still reported, and API Gateway itself keeps a mapped one.
+_UNLISTED: Final = ("AccessDeniedException", "BadRequestException", "NotFoundException")
+_LIST_DOMAINS = list_call("GetDomainNames", {"limit": 500}, "items", *_UNLISTED)
+_LIST_MAPPINGS = list_call("GetBasePathMappings", {"limit": 500}, "items", *_UNLISTED)
 _LIST_PLAN_KEYS = list_call("GetUsagePlanKeys", {"limit": 500}, "items")
 
 
@@ -62,6 +67,33 @@ def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
         if other["id"] == resource["id"] and other.get("resourceMethods"):
             return True
     return False
+
+
+def _describe_stage(stage: Child, read: ChildRead) -> Child:
+    """Find the custom domains that map to a stage. A revert can move the stack's own mappings back."""
+    name = stage["stageName"]
+    misdirected = {
+        (other.properties.get("DomainName"), other.properties.get("BasePath") or "(none)")
+        for other in read.siblings.values()
+        if other.resource_type == "AWS::ApiGateway::BasePathMapping" and other.properties.get("Stage") != name
+    }
+    domains = {
+        domain["domainName"]
+        for domain in read.fetch(_LIST_DOMAINS)
+        for mapping in read.fetch(_LIST_MAPPINGS, **pick("domainName", "domainNameId")(domain))
+        if (mapping.get("restApiId"), mapping.get("stage")) == (read.id, name)
+        and (domain["domainName"], mapping.get("basePath")) not in misdirected
+    }
+    return {"mappedDomains": sorted(domains)}
+
+
+def _get_stage_refusal(stage: Child) -> str:
+    if domains := ", ".join(stage.get("mappedDomains", ())):
+        return (
+            "API Gateway does not delete a stage that has a base path mapping. Remove the mapping from "
+            f"{domains}, and revert again"
+        )
+    return ""
 
 
 def _get_id_parts(record: ResourceState) -> list[str]:
@@ -149,10 +181,11 @@ REST_API_CHILDREN = (
     ),
     ChildCollection(
         name="Stages",
-        calls=(Call("GetStages", _API, result_path="item"),),
+        calls=(Call("GetStages", _API, result_path="item"), _LIST_DOMAINS, _LIST_MAPPINGS),
         identity="stageName",
+        describe=_describe_stage,
         # A tool that owns the stage, such as Zappa, gives it a new deployment at each release.
-        omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus", "deploymentId"),
+        omit=("createdDate", "lastUpdatedDate", "cacheClusterStatus", "deploymentId", "mappedDomains"),
         declared_by=(
             DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId"),
             DeclaredBy("AWS::ApiGateway::Stage", parent="RestApiId", keys="StageName"),
@@ -164,6 +197,7 @@ REST_API_CHILDREN = (
             Write("DeleteStage", {**_API, "stageName": "{child.stageName}"}),
             resources=(_ARN + "/stages/{child.stageName}",),
             warning="requests to the stage fail",
+            refuse=_get_stage_refusal,
         ),
     ),
     ChildCollection(

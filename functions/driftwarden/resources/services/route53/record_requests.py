@@ -25,15 +25,20 @@ class RecordSetId(NamedTuple):
     record_type: str
 
 
-def find_record(context: ResourceRead, identity: RecordSetId, set_identifier: Any) -> Properties | None:
-    """Return a record in CloudFormation's format, or None if the zone does not have it."""
+def find_record(context: ResourceRead, identity: RecordSetId, declared: Properties) -> Properties | None:
+    """Return a record in CloudFormation's format, or None if the zone does not have it.
+
+    A record with another `SetIdentifier` is another record, also if `declared` has none.
+    """
+    value = declared.get("SetIdentifier")
+    set_identifier = "" if value is None else str(value)
     request = {
         "HostedZoneId": identity.zone,
         "StartRecordName": _encode_name(identity.name),
         "StartRecordType": identity.record_type,
         "MaxItems": _MAX_ITEMS,
     }
-    if isinstance(set_identifier, str):
+    if set_identifier:
         request["StartRecordIdentifier"] = set_identifier
 
     records = context.call("ListResourceRecordSets", request).get("ResourceRecordSets")
@@ -42,9 +47,7 @@ def find_record(context: ResourceRead, identity: RecordSetId, set_identifier: An
 
     for record in records:
         name_matches = normalize_name(record.get("Name", "")) == normalize_name(identity.name)
-        identifier_matches = (
-            not isinstance(set_identifier, str) or record.get("SetIdentifier") == set_identifier
-        )
+        identifier_matches = record.get("SetIdentifier", "") == set_identifier
         if name_matches and identifier_matches and record.get("Type") == identity.record_type:
             return _convert_record_set(record, identity)
     return None

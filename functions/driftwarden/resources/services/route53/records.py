@@ -48,7 +48,10 @@ def _read_record_set(context: ResourceRead) -> dict[str, Any]:
     from the state.
     """
     identity = _resolve_identity(context)
-    record = find_record(context, identity, context.get("props.SetIdentifier"))
+    # `properties` omits the values that are not known, such as those of NoEcho parameters.
+    if context.record.properties.get("SetIdentifier") and "SetIdentifier" not in context.properties:
+        raise NotAddressableError(f"the SetIdentifier of {context.record.logical_id} is not known")
+    record = find_record(context, identity, context.properties)
     if record is None:
         raise ResourceDeletedError
     return {"HostedZoneId": identity.zone, **record}

@@ -95,6 +95,7 @@ _TAGS = TagWrite(
     {"ResourceType": "hostedzone", "ResourceId": lambda context: strip_zone_prefix(context.id)},
     tags_path="AddTags",
     keys_path="RemoveTagKeys",
+    max_tags=10,
 )
 
 

@@ -91,12 +91,15 @@ def build_lifecycle_request(update: ResourceUpdate, request: dict[str, Any]) -> 
 
 
 def build_logging_request(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
-    """Build the request, preserving target grants. An empty status disables logging."""
+    """Build the request, preserving the grants on an unchanged target. An empty status disables logging."""
     desired = update.desired.get("LoggingConfiguration")
     live = update.get("logging")
     status = {}
     if desired:
         settings = serialize_config(desired, live, rules.logging)
+        if settings.get("TargetBucket") != update.get("logging.TargetBucket"):
+            # They would open the logs of another bucket, and one without ACLs rejects them.
+            settings.pop("TargetGrants", None)
         if settings:
             status["LoggingEnabled"] = {"TargetPrefix": "", **settings}
     return {**request, "BucketLoggingStatus": status}

@@ -6,8 +6,15 @@ from typing import Any
 
 import pytest
 
+from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, ReadFailure, UnsupportedResource
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.children import ChildReadContext
+from driftwarden.read.context import ReadContext
+from driftwarden.read.quotas import RateLimiter
+from driftwarden.resources.registry import find_parent_type
 from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
+from tests.support.scanners import make_record
 
 PARENT = {"RestApiId": "a1"}
 STAGE = "AWS::ApiGateway::Stage"
@@ -216,3 +223,23 @@ def test_undeclared_method_settings_without_effect_are_omitted(
     responses["apigateway:GetStage"] = {"methodSettings": {"*/*": off | of_all, "orders/GET": off | of_one}}
     settings = assert_live(read(STAGE, "prod", PARENT)).get("MethodSettings", [])
     assert [setting["HttpMethod"] for setting in settings] == methods
+
+
+@pytest.mark.parametrize(("declared_stage", "domains"), [("live", []), ("beta", ["api.example.com"])])
+def test_mapping_that_a_revert_moves_back_does_not_keep_an_added_stage(
+    responses: StubResponses, declared_stage: str, domains: list[str]
+) -> None:
+    responses["apigateway:GetDomainNames"] = {"items": [{"domainName": "api.example.com"}]}
+    responses["apigateway:GetBasePathMappings"] = {
+        "items": [{"basePath": "(none)", "restApiId": "a1", "stage": "beta"}]
+    }
+    mapping = make_record(
+        "ApiGateway::BasePathMapping", {"DomainName": "api.example.com", "Stage": declared_stage}
+    )
+    api = find_parent_type("AWS::ApiGateway::RestApi")
+    assert api
+    access = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+    parent = ReadContext(api, make_record(api.name, physical_id="a1"), access, {"Mapping": mapping})
+    (describe,) = (item.describe for item in api.children if item.name == "Stages" and item.describe)
+
+    assert describe({"stageName": "beta"}, ChildReadContext(api, parent, {})) == {"mappedDomains": domains}

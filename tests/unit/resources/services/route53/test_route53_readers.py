@@ -6,8 +6,15 @@ from typing import Any
 
 import pytest
 
+from driftwarden.aws.clients import Clients
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource
+from driftwarden.read.access import ReadAccess
+from driftwarden.read.api import run_read
+from driftwarden.read.context import ReadContext
+from driftwarden.read.quotas import RateLimiter
+from driftwarden.resources.services.route53.records import RECORD_SET
 from tests.support.resources.responses import ResourceReader, StubResponses, assert_live
+from tests.support.scanners import make_record
 
 ZONE = "Z0123456789ABCDEF"
 RECORD = f"{ZONE}|www.example.com.|A"
@@ -115,7 +122,7 @@ def test_wildcard_is_escaped(responses: StubResponses, read: ResourceReader) -> 
     )
 
 
-@pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}])
+@pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}, {"SetIdentifier": "blue"}])
 def test_list_that_starts_at_another_record_means_deleted(
     responses: StubResponses, read: ResourceReader, other: dict[str, Any]
 ) -> None:
@@ -139,6 +146,28 @@ def test_weighted_record_is_selected_by_set_identifier(
     assert result.properties["ResourceRecords"] == ["192.0.2.2"]
     assert responses.get_requests("route53:ListResourceRecordSets")[0]["StartRecordIdentifier"] == "green"
     assert read("AWS::Route53::RecordSet", RECORD, {"SetIdentifier": "red"}) == DeletedResource()
+
+
+def test_set_identifier_can_be_a_number(responses: StubResponses, read: ResourceReader) -> None:
+    responses["route53:ListResourceRecordSets"] = build_list_response(
+        build_a_record("192.0.2.1", SetIdentifier="1"), build_a_record("192.0.2.2", SetIdentifier="2")
+    )
+
+    live = assert_live(read("AWS::Route53::RecordSet", RECORD, {"SetIdentifier": 2}))
+
+    assert live["ResourceRecords"] == ["192.0.2.2"]
+
+
+def test_record_with_an_unknown_set_identifier_is_not_deleted(responses: StubResponses) -> None:
+    responses["route53:ListResourceRecordSets"] = build_list_response(
+        build_a_record("192.0.2.1", SetIdentifier="blue")
+    )
+    record = make_record("Route53::RecordSet", {"SetIdentifier": "***"}, physical_id=RECORD)
+    access = ReadAccess(region="us-east-1", clients=Clients(region="us-east-1"), rate_limiter=RateLimiter())
+
+    result = run_read(ReadContext(RECORD_SET, record, access, {}, resolved_properties={"Type": "A"}))
+
+    assert isinstance(result, UnsupportedResource)
 
 
 def test_zone_is_resolved_by_name(responses: StubResponses, read: ResourceReader) -> None:
