@@ -313,14 +313,13 @@ def test_snapshot_does_not_block_a_default_whose_dependent_was_not_requested(sta
 
 
 @pytest.mark.parametrize("stack", ["gate cloudformation"], indirect=True)
-def test_refusal_names_the_half_to_revert_first(stack: Stack) -> None:
+def test_swapped_trigger_is_reverted_whole(stack: Stack) -> None:
     events = boto3.client("events")
     arn = events.put_rule(Name="nightly", ScheduleExpression="rate(1 day)")["RuleArn"]
     stack.declare("Nightly", "Events::Rule", arn, ScheduleExpression="rate(1 day)")
     stack.deploy()
     scan(stack)
     events.put_rule(Name="nightly", EventPattern='{"source": ["aws.s3"]}')
-    command = find_offer(stack)
-    why = stack.gate.plan(findings=command[2 : command.index("--reason")])["why"]
-    assert "depends on the drifted value of ScheduleExpression" in why
-    assert "Revert that edit first" in why
+    follow_alert(stack)
+    rule = events.describe_rule(Name="nightly")
+    assert (rule["ScheduleExpression"], rule.get("EventPattern")) == ("rate(1 day)", None)

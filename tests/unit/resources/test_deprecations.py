@@ -55,6 +55,7 @@ EXCEPTIONS: Mapping[str, str] = {
     "s3 LifecycleRule.Prefix": _DECLARABLE,
     "s3 PutBucketNotification": _IAM_ACTION,
     "s3 ReplicationRule.Prefix": _DECLARABLE,
+    "s3control ReplicationRule.Prefix": "only the operation of that name in s3 is used",
     "servicediscovery DnsConfig.NamespaceId": "the service's top-level NamespaceId is read instead",
 }
 """Reasons by `service Operation` or `service Structure.Field`."""

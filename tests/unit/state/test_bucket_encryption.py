@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from driftwarden.aws.bucket_encryption import read_encryption_params
 from driftwarden.aws.clients import Clients
 from driftwarden.state.bucket import StateBucket
 from driftwarden.storage.s3 import ReportBucket
@@ -69,6 +71,10 @@ def test_setting_of_another_bucket_is_read_once_and_repeated(
     bucket.put("state", b"{}", etag=None)
 
     assert sent == [("GetObject", {}), ("GetBucketEncryption", {}), *[("PutObject", headers)] * 2]
+
+
+def test_response_without_a_configuration_gives_no_header() -> None:
+    assert read_encryption_params(Mock(get_bucket_encryption=lambda **_: {}), {}) == {}
 
 
 def test_setting_that_cannot_be_read_is_not_guessed(clients: Clients, s3: Any, sent: list[Any]) -> None:

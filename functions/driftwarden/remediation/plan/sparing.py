@@ -34,7 +34,7 @@ from driftwarden.remediation.plan.authors import EditAuthors
 from driftwarden.remediation.plan.containment import REPLACES
 from driftwarden.remediation.plan.halves import list_inseparable
 from driftwarden.remediation.plan.partners import Planner
-from driftwarden.remediation.safeguards.policy_edits import PolicyEdit
+from driftwarden.remediation.safeguards.policy_edits import StatementEdits
 from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.scan.resource.result import EvaluatedDifference, EvaluatedResource
 from driftwarden.scan.stack import StackScanDetails
@@ -140,18 +140,18 @@ def _mark(result: EvaluatedResource, spared: Mapping[PropertyPath, Collection[in
 
 def _iter_edits(
     scan: StackScanDetails, keys: Collection[ItemKey]
-) -> Iterator[tuple[ItemKey, Finding, PolicyEdit]]:
+) -> Iterator[tuple[ItemKey, Finding, StatementEdits]]:
     """Yield the policies among these findings that have more than one added or missing statement."""
     for result in scan.results:
         for difference, finding in result.pairs:
             if (key := ItemKey(finding.logical_id, finding.path)) not in keys or not finding.path:
                 continue
-            edit = PolicyEdit.split(result.compared, choose_target(result, scan.scanner, difference))
+            edit = StatementEdits.split(result.compared, choose_target(result, scan.scanner, difference))
             if edit and len(edit.added) + len(edit.missing) > 1:
                 yield key, finding, edit
 
 
-def _spare_all_but(edit: PolicyEdit, grants: Collection[int]) -> set[int]:
+def _spare_all_but(edit: StatementEdits, grants: Collection[int]) -> set[int]:
     """Spare all but these grants, and the missing statements whose return allows nothing new."""
     kept = {position: item for position, item in edit.added.items() if position not in grants}
     allowed = StatementIndex(edit.live)
@@ -170,7 +170,7 @@ def _shares_sid(statement: Statement, others: Iterable[Statement]) -> bool:
 class _AuthorSplit:
     """Tells the statements of the author of a policy's most severe change from those of other people."""
 
-    def __init__(self, edit: PolicyEdit, finding: Finding, authors: EditAuthors) -> None:
+    def __init__(self, edit: StatementEdits, finding: Finding, authors: EditAuthors) -> None:
         self._edit = edit
         self._finding = finding
         self._authors = authors

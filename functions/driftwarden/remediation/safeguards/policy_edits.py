@@ -33,7 +33,7 @@ from driftwarden.severity.values import to_list
 
 
 @dataclass(frozen=True, repr=False)
-class PolicyEdit:
+class StatementEdits:
     """The statements in which a live policy differs from the one that a revert writes. Contains secrets.
 
     A statement is identified by its position: the live statements come first, and then the expected ones. An
@@ -49,7 +49,7 @@ class PolicyEdit:
     restored: Any
 
     @classmethod
-    def split(cls, compared: ComparedResource, target: Difference) -> PolicyEdit | None:
+    def split(cls, compared: ComparedResource, target: Difference) -> StatementEdits | None:
         """Return the edit, or None unless the value has one policy, of which a part can be written."""
         if _count_policies(target.live) != 1 or not can_rewrite(compared, target):
             return None

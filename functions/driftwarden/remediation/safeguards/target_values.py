@@ -20,7 +20,7 @@ from driftwarden.core.findings import Kind
 from driftwarden.core.property_paths import get_value
 from driftwarden.properties.rules.elements import get_element, get_property, has_elements
 from driftwarden.remediation.safeguards.accepted_values import keep_accepted_statements
-from driftwarden.remediation.safeguards.policy_edits import PolicyEdit
+from driftwarden.remediation.safeguards.policy_edits import StatementEdits
 from driftwarden.remediation.safeguards.snapshot_values import find_snapshot_refusal
 from driftwarden.scan.resource.hashing import is_hashed
 from driftwarden.scan.resource.result import EvaluatedResource
@@ -38,7 +38,7 @@ def choose_target(result: EvaluatedResource, scope: StackScope, item: Difference
     target = _choose_whole_target(result, scope, item)
     if not item.spared:
         return target
-    edit = PolicyEdit.split(result.compared, target)
+    edit = StatementEdits.split(result.compared, target)
     if edit and edit.can_spare(item.spared):
         return edit.spare(item.spared)
     return replace(target, spared=())

@@ -9,7 +9,6 @@ import pytest
 
 from driftwarden.core.model import ABSENT
 from driftwarden.properties.rules.context import ComparisonContext
-from driftwarden.remediation.model.plan import RefusalKind
 from driftwarden.remediation.safeguards.preconditions import find_blockers
 from driftwarden.remediation.write.desired import DesiredProperties
 from driftwarden.scan.settings import ScanSettings
@@ -243,16 +242,18 @@ def test_account_role_revert_warns(sandbox: Sandbox) -> None:
     assert any("other stacks" in text for text in sandbox.list_warnings())
 
 
-def test_undeclared_account_role_is_kept(sandbox: Sandbox) -> None:
+def test_undeclared_account_role_is_cleared_with_a_warning(sandbox: Sandbox) -> None:
     sandbox.settings = ScanSettings(undeclared="drift", strict=False)
     gateway = sandbox.client("apigateway")
     gateway.update_account(patchOperations=[build_replace_op("/cloudwatchRoleArn", ROLE)])
     observed = {"CloudWatchRoleArn": ""}
     sandbox.record("Account", "AWS::ApiGateway::Account", "account", observedProperties=observed)
-    assert [refusal.kind for refusal in sandbox.plan().refused] == [RefusalKind.UPDATE_NOT_SUPPORTED]
+    assert any("other stacks" in text for text in sandbox.list_warnings())
     sandbox.clear_calls()
     sandbox.revert()
-    assert sandbox.calls == []
+    assert sandbox.calls == [
+        ("UpdateAccount", {"patchOperations": [build_replace_op("/cloudwatchRoleArn", "")]})
+    ]
 
 
 @pytest.mark.parametrize(

@@ -223,21 +223,27 @@ BUS_SETTINGS = {
 }
 
 
+LIVE_BUS = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, **BUS_SETTINGS}}
+
+
 @pytest.mark.parametrize(
-    ("desired", "omitted"),
+    ("desired", "sent"),
     [
-        ({"Description": "x"}, None),
-        ({"Description": ""}, "Description"),
-        ({"KmsKeyIdentifier": ""}, "KmsKeyIdentifier"),
-        ({"DeadLetterConfig": {"Arn": ""}}, "DeadLetterConfig"),
-        ({"LogConfig": {}}, "LogConfig"),
+        ({"Description": "x"}, {"Description": "x"}),
+        ({"Description": ""}, {"Description": ""}),
+        ({"KmsKeyIdentifier": ""}, {"KmsKeyIdentifier": ""}),
+        ({"LogConfig": {}}, {"LogConfig": {"IncludeDetail": "NONE", "Level": "OFF"}}),
     ],
 )
-def test_bus_is_updated_whole(desired: dict[str, Any], omitted: str | None) -> None:
-    live_responses = {"DescribeEventBus": {"Name": "shop", "Arn": BUS_ARN, **BUS_SETTINGS}}
-    expected = {"Name": "shop", **BUS_SETTINGS, **({} if omitted else desired)}
-    expected.pop(omitted or "", None)
-    assert capture_writes(BUS, live_responses, desired) == [("UpdateEventBus", expected)]
+def test_bus_is_updated_whole(desired: dict[str, Any], sent: dict[str, Any]) -> None:
+    """EventBridge keeps what a request omits, so a removal sends a clearing value."""
+    expected = {"Name": "shop", **BUS_SETTINGS, **sent}
+    assert capture_writes(BUS, LIVE_BUS, desired) == [("UpdateEventBus", expected)]
+
+
+def test_dead_letter_queue_of_a_bus_cannot_be_removed() -> None:
+    with pytest.raises(UpdateFailed, match="Remove the queue from the bus in the console"):
+        capture_writes(BUS, LIVE_BUS, {"DeadLetterConfig": {"Arn": ""}})
 
 
 def test_bus_policy_and_tags_are_reverted(sandbox: Sandbox) -> None:

@@ -10,7 +10,7 @@ from itertools import batched
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
-from driftwarden.resources.services.ec2.security_group import DESCRIBE_RULES, SECURITY_GROUP
+from driftwarden.resources.services.ec2 import security_group
 from driftwarden.resources.services.ec2.security_group_rules import (
     PEER_FIELDS_BY_DIRECTION,
     format_rule_key,
@@ -28,7 +28,10 @@ def fetch_rule_ids(call: Callable[[str, Any], Any], group_ids: Collection[str]) 
     ids = {}
     for batch in batched(sorted(group_ids), _MAX_FILTER_VALUES, strict=False):
         # Without `MaxResults`, one response has all rules.
-        response = call(DESCRIBE_RULES.operation, {"Filters": [{"Name": "group-id", "Values": list(batch)}]})
+        response = call(
+            security_group.DESCRIBE_RULES.operation,
+            {"Filters": [{"Name": "group-id", "Values": list(batch)}]},
+        )
         for item in response.get("SecurityGroupRules") or ():
             direction = "Egress" if item.get("IsEgress") else "Ingress"
             if element := locate_in_group(direction, convert_rule(direction, item)):
@@ -38,7 +41,7 @@ def fetch_rule_ids(call: Callable[[str, Any], Any], group_ids: Collection[str]) 
 
 def get_group_id(record: ResourceState) -> str:
     """Return the id of a security group, or "" for any other resource and for a group known only by name."""
-    if record.resource_type != SECURITY_GROUP.name:
+    if record.resource_type != security_group.SECURITY_GROUP.name:
         return ""
     ids = (record.physical_id, str(record.attributes.get("GroupId")))
     return next((text for text in ids if text.startswith("sg-")), "")

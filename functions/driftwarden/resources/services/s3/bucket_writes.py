@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
@@ -87,6 +88,12 @@ def _check_versioning(update: CheckedUpdate) -> None:
             )
 
 
+def _check_added(name: str, update: CheckedUpdate) -> None:
+    """A bucket that already has this configuration has versioning too."""
+    if not update.live.get(name):
+        _check_versioning(update)
+
+
 def _build_write(operation: str, action: str, **options: Any) -> Write:
     """Declare a write to the bucket. `action` is the IAM action, without its `s3:` prefix."""
     return Write(operation, OWN_BUCKET, action=f"s3:{action}", **options)
@@ -124,14 +131,14 @@ REPLICATION: Final = _build_write(
     "PutBucketReplication",
     "PutReplicationConfiguration",
     body=RequestBody.CUSTOM,
-    check=_check_versioning,
+    check=partial(_check_added, "ReplicationConfiguration"),
     finalize_request=build_replication_request,
 )
 DELETE_REPLICATION: Final = _build_write("DeleteBucketReplication", "PutReplicationConfiguration")
 OBJECT_LOCK: Final = _build_write(
     "PutObjectLockConfiguration",
     "PutBucketObjectLockConfiguration",
-    check=_check_versioning,
+    check=partial(_check_added, "ObjectLockConfiguration"),
     finalize_request=keep_undeclared_hold,
 )
 ACCELERATION: Final = _build_write("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
