@@ -74,6 +74,20 @@ def test_accepted_value_wins_over_the_snapshot(cloud: Cloud) -> None:
     assert get_encryption(cloud) == ("", "false")
 
 
+def test_encryption_that_was_added_to_a_stream_ends_if_both_findings_are_requested(cloud: Cloud) -> None:
+    kinesis = boto3.client("kinesis")
+    kinesis.create_stream(StreamName="clicks", ShardCount=1)
+    cloud.cfn.deploy("Shop", {"Clicks": ("AWS::Kinesis::Stream", "clicks", {"Name": "clicks"})})
+    cloud.scan()
+    kinesis.start_stream_encryption(StreamName="clicks", EncryptionType="KMS", KeyId="alias/aws/kinesis")
+    found = cloud.scan()
+    cloud.alerts = ""  # It offers no revert of a stricter edit.
+
+    findings = [found[f"Clicks:StreamEncryption.{name}"] for name in ("EncryptionType", "KeyId")]
+
+    assert cloud.revert(findings=findings) == ["StopStreamEncryption"]
+
+
 def test_filter_gets_its_accepted_scope(cloud: Cloud) -> None:
     sns = boto3.client("sns")
     topic = sns.create_topic(Name="orders")["TopicArn"]

@@ -111,7 +111,8 @@ class _SelectionTrial:
 
     def _find_blockers(self, items: Sequence[PlanItem]) -> _Blockers:
         """Return the items that fail first. The others must be tried again without them."""
-        result, scan = self._result, self._scan
+        result = self._result
+        scan = self._scan
         paths = _get_paths(items)
         planned, refusals = plan_resource(result, scan.scanner, scan.settings, paths, self._check_access)
         refused: _Blockers = {

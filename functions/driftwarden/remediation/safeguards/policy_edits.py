@@ -82,7 +82,8 @@ class StatementEdits:
     def list_critical_grants(self, scope: StackScope) -> set[int]:
         """Return the added grants that would be critical as the policy's only edit."""
         expected = StatementIndex(extract_statements(self.restored))
-        declared, live = find_statements(self.restored), find_statements(self.target.live)
+        declared = find_statements(self.restored)
+        live = find_statements(self.target.live)
         rater = DifferenceRater(scope)
         return {
             position

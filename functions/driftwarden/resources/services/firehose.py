@@ -168,11 +168,11 @@ def _build_backup_mode(permanent: str, initial_value: Any = ABSENT) -> Prop:
 
 def _build_reset_values() -> dict[str, Any]:
     """Return the values that clear a destination's settings, because UpdateDestination keeps omitted ones."""
-    s3, extended = "S3DestinationConfiguration", "ExtendedS3DestinationConfiguration"
+    extended = "ExtendedS3DestinationConfiguration"
     kinds = (*_DESTINATIONS, "Iceberg", "Snowflake")
     others = [f"{kind}DestinationConfiguration" for kind in kinds if not kind.endswith("S3")]
     buckets = (
-        s3,
+        "S3DestinationConfiguration",
         extended,
         f"{extended}.S3BackupConfiguration",
         *(f"{name}.S3Configuration" for name in others),
