@@ -98,6 +98,12 @@ class Policy:
         assert self.approve(plan) == "reverted"
         return " ".join(text.split())
 
+    def revert_directly(self, capsys):
+        """Revert the finding with the CLI, and return what that prints."""
+        done = invoke_cli(capsys, "drift", "Shop", "--revert", "--yes", "--only", *self.ids)
+        assert done.status in (0, 2), done.err
+        return done.out
+
 
 @pytest.fixture
 def deploy(cloud: Cloud, monkeypatch):
@@ -151,6 +157,100 @@ def test_request_spares_only_what_another_known_author_added(deploy, name):
     policy = deploy(READ)
     for edit in edits:
         policy.edit(*edit)
+    policy.revert()
+    assert policy.read() == sort(*left)
+
+
+GET = READ | {"Action": "s3:GetObject"}
+REMOVALS = {
+    "removed first": ([("tom", READ), ("eve", READ, ADMIN)], [READ]),
+    "removed later": ([("eve", READ, JOBS, ADMIN), ("tom", READ, ADMIN)], [READ]),
+    "one action": ([("tom", GET, JOBS), ("eve", GET, JOBS, ADMIN)], [GET, JOBS]),
+    "each removed one": ([("tom", READ), ("eve", ADMIN)], [READ]),
+    "a third edit": (
+        [("tom", READ), ("priya", READ, EXPORT), ("eve", READ, EXPORT, ADMIN)],
+        [READ, EXPORT],
+    ),
+    "same author, first": ([("eve", READ), ("eve", READ, ADMIN)], [READ, JOBS]),
+    "same author, later": ([("eve", READ, JOBS, ADMIN), ("eve", READ, ADMIN)], [READ, JOBS]),
+    "unknown, first": ([(None, READ), ("eve", READ, ADMIN)], [READ, JOBS]),
+    "unknown, later": ([("eve", READ, JOBS, ADMIN), (None, READ, ADMIN)], [READ, JOBS]),
+    "a colleague only kept the intruder's removal": (
+        [("eve", READ, ADMIN), ("priya", READ, ADMIN, EXPORT)],
+        [READ, JOBS, EXPORT],
+    ),
+    "a colleague only kept an unknown removal": (
+        [("eve", READ, JOBS, ADMIN), (None, READ, ADMIN), ("priya", READ, ADMIN, EXPORT)],
+        [READ, JOBS, EXPORT],
+    ),
+    "put back, and removed by the intruder": (
+        [("tom", READ), ("tom", READ, JOBS, EXPORT), ("eve", READ, EXPORT, ADMIN)],
+        [READ, JOBS, EXPORT],
+    ),
+    "the intruder widened what was left": (
+        [("tom", GET, JOBS), ("eve", GET | {"Action": ["s3:GetObject", "iam:*"]}, JOBS, ADMIN)],
+        [READ, JOBS],
+    ),
+    "no statement would be left": ([("eve", READ, JOBS, ADMIN), ("tom", ADMIN)], [READ, JOBS]),
+}
+
+
+@pytest.mark.parametrize("name", REMOVALS)
+def test_allow_stays_missing_only_if_another_known_author_removed_it(deploy, name):
+    edits, left = REMOVALS[name]
+    policy = deploy(READ, JOBS)
+    for edit in edits:
+        policy.edit(*edit)
+    policy.revert()
+    assert policy.read() == sort(*left)
+
+
+@pytest.mark.parametrize("uses_gate", [True, False])
+def test_second_request_restores_the_allow_that_a_colleague_removed(deploy, capsys, uses_gate):
+    policy = deploy(READ, JOBS)
+    policy.edit("tom", READ)
+    policy.edit("eve", READ, ADMIN)
+
+    def revert():
+        if uses_gate:
+            return policy.revert()
+        return " ".join(policy.revert_directly(capsys).split())
+
+    text = revert()
+    assert policy.read() == [READ]
+    assert "does not restore Jobs (Allow sqs:ReceiveMessage)" in text and "the finding stays open" in text
+    policy.cloud.gate.harness.alerts()
+    assert list(policy.cloud.scan().values()) == policy.ids
+    revert()
+    assert policy.read() == sort(READ, JOBS)
+
+
+def test_allow_is_restored_if_the_record_of_its_removal_is_gone(deploy):
+    policy = deploy(READ, JOBS)
+    policy.edit("tom", READ)
+    policy.edit("eve", READ, ADMIN)
+    del policy.logged[0]
+    policy.revert()
+    assert policy.read() == sort(READ, JOBS)
+
+
+BETWEEN_SCANS = {
+    "added first": (("priya", READ, JOBS, EXPORT), ("eve", READ, JOBS, EXPORT, ADMIN), [READ, JOBS, EXPORT]),
+    "added later": (("eve", READ, JOBS, ADMIN), ("priya", READ, JOBS, ADMIN, EXPORT), [READ, JOBS, EXPORT]),
+    "removed first": (("tom", READ), ("eve", READ, ADMIN), [READ]),
+    "removed later": (("eve", READ, JOBS, ADMIN), ("tom", READ, ADMIN), [READ]),
+    "removed by the intruder": (("eve", READ, ADMIN), ("priya", READ, ADMIN, EXPORT), [READ, JOBS, EXPORT]),
+}
+
+
+@pytest.mark.parametrize("name", BETWEEN_SCANS)
+def test_successive_records_tell_two_authors_between_scans_apart(deploy, name):
+    first, second, left = BETWEEN_SCANS[name]
+    policy = deploy(READ, JOBS)
+    policy.edit(*first, is_scanned=False)
+    policy.edit(*second)
+    policy.traveller.shift(timedelta(hours=1))
+    policy.cloud.scan()  # It repeats the lookup.
     policy.revert()
     assert policy.read() == sort(*left)
 

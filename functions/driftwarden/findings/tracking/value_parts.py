@@ -34,6 +34,7 @@ UNCOUNTED: Final = "*"
 """Stands for the parts of a value that has too many. Every later value counts as having kept them."""
 _ADDED: Final = "+"
 _LOST_DENY: Final = "-"
+_LOST_GRANT: Final = "!"
 _REMOVED_FIELD: Final = "~"
 _MAX_GRANTS: Final = 5_000
 _HASH_DIGITS: Final = 12
@@ -108,6 +109,11 @@ def hash_lost_denials(value: Any) -> set[str]:
     """Return the parts that the `Deny` statements in a value would be, had they been removed."""
     denials = (item for item in extract_statements(value) if not is_allow(item))
     return {_LOST_DENY + _hash_grant(key) for key in _index_grants(denials)}
+
+
+def hash_lost_grants(statement: Statement, live: Collection[str]) -> set[str]:
+    """Return the parts of an `Allow` that are not among the live `hash_statements`. No finding has them."""
+    return {_LOST_GRANT + part[1:] for part in hash_statements(statement).difference(live)}
 
 
 @fall_back_to(_assume_none)

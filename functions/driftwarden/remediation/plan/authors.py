@@ -8,17 +8,18 @@ like one replaced rule.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
 from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
+from driftwarden.cloudtrail.attribution.removals import find_removers
 from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
-from driftwarden.findings.model.author import Author
+from driftwarden.findings.model.author import Author, Writer
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.remediation.model.items import ItemKey
 from driftwarden.scan.stack import StackScanDetails
@@ -60,6 +61,10 @@ class EditAuthors:
             if author and (tracked.logical_id, tracked.path) == (key.logical_id, format_path(key.path)):
                 return self._finder.refresh(key.logical_id, key.path, author, tracked.timeline.last_seen)
         return None
+
+    def find_removers(self, finding: Finding, lost: Collection[str]) -> dict[str, tuple[Writer, ...]]:
+        """Return who may have removed each of a policy's lost grants, as far as that is known."""
+        return find_removers(self._finder, finding, lost)
 
     @cached_property
     def _principals(self) -> dict[ItemKey, set[str]]:

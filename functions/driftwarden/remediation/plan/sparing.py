@@ -18,12 +18,13 @@ from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.selector import NOT_SELECTED
-from driftwarden.findings.model.author import Author
+from driftwarden.findings.model.author import Author, Writer
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.findings.revert_groups import identify_author
 from driftwarden.findings.tracking.value_parts import (
     hash_denials,
     hash_lost_denials,
+    hash_lost_grants,
     hash_minor_parts,
     hash_parts,
     hash_statements,
@@ -184,16 +185,20 @@ class _AuthorSplit:
         if len(self._shown) != len(edit.live):
             return set()  # A mask hides the statements.
         critical = edit.list_critical_grants(self._scope)
-        foreign = self._find_foreign_parts(critical)
+        author = self._authors.find(ItemKey(self._finding.logical_id, self._finding.path))
+        if author is None or not (leaders := author.list_suspects(self._hash_minor(critical))):
+            return set()
+        leading = set(map(identify_author, leaders))
+        foreign = _collect_parts(author, bool) - _collect_parts(author, lambda name: name in {"", *leading})
 
         def is_foreign(parts: set[str]) -> bool:
             return bool(parts) and parts <= foreign
 
-        spared = {position for position in edit.added if is_foreign(self._hash_added(position))}
+        spared = theirs = {position for position in edit.added if is_foreign(self._hash_added(position))}
         if any(not is_allow(item) and position not in spared for position, item in edit.added.items()):
             # The `Deny` that is removed may be what contains another person's grant.
             spared = {position for position in spared if not is_allow(edit.added[position])}
-        spared -= critical
+        spared = spared - critical
 
         lifted = {
             position
@@ -201,7 +206,38 @@ class _AuthorSplit:
             if is_foreign(hash_lost_denials(item) & self._parts)
             and not edit.is_critical_without(self._scope, position)
         }
-        return spared | lifted | self._list_replaced(spared)
+        # A statement that goes may have replaced a missing one, which must then return.
+        revoked = self._list_revoked(spared, leaders) if spared == theirs else set()
+        return spared | lifted | revoked | self._list_replaced(spared)
+
+    def _list_revoked(self, spared: Collection[int], leaders: Collection[Writer]) -> set[int]:
+        """Return the missing `Allow` statements that only other people removed, and what they left of one."""
+        edit = self._edit
+        live = hash_statements(edit.live)
+        lost = {i: hash_lost_grants(item, live) for i, item in edit.missing.items() if is_allow(item)}
+        if not any(lost.values()):
+            return set()
+        # The history names only one session of an automated role, so another session is not another author.
+        leading = {name for writer in leaders for name in (identify_author(writer), writer.key)}
+        foreign = {
+            part
+            for part, writers in self._authors.find_removers(
+                self._finding, set().union(*lost.values())
+            ).items()
+            if all(leading.isdisjoint((identify_author(writer), writer.key)) for writer in writers)
+        }
+        undone = {i: hash_statements(item) for i, item in edit.added.items() if i not in spared}
+        revoked: set[int] = set()
+        for position, parts in lost.items():
+            if not parts or not parts <= foreign or edit.is_critical_without(self._scope, position):
+                continue
+            declared = edit.missing[position]
+            grants = hash_statements(declared)
+            remains = {other for other, own in undone.items() if not own.isdisjoint(grants)}
+            # If what is left of it was also widened, that goes, and only the declared one can replace it.
+            if all(StatementIndex([declared]).covers(edit.added[other]) for other in remains):
+                revoked |= {position, *remains}
+        return revoked
 
     def _hash_added(self, position: int) -> set[str]:
         return hash_statements(self._shown[position]) & self._parts
@@ -220,10 +256,9 @@ class _AuthorSplit:
             if not is_allow(item) and not self._hash_added(position).issubset(tracked.value.denials)
         }
 
-    def _find_foreign_parts(self, critical: Collection[int]) -> set[str]:
-        """Return the parts that only known people other than the most severe change's author added."""
+    def _hash_minor(self, critical: Collection[int]) -> set[str]:
+        """Return the parts that are not the most severe change."""
         finding = self._finding
-        author = self._authors.find(ItemKey(finding.logical_id, finding.path))
         # No command was offered for a `Deny` that is newer than the last scan.
         minor = hash_minor_parts(finding).union(*map(self._hash_added, self._list_unscanned_denials()))
         if critical:  # The finding rates only whole statements, and not one that was edited in place.
@@ -231,9 +266,7 @@ class _AuthorSplit:
         # Of a grant and a `Deny` that are equally severe, the grant is the one to undo.
         if self._parts - minor - (denials := hash_denials(finding)):
             minor |= denials
-        if author is None or not (leading := set(map(identify_author, author.list_suspects(minor)))):
-            return set()
-        return _collect_parts(author, bool) - _collect_parts(author, lambda name: not name or name in leading)
+        return minor
 
     def _list_replaced(self, spared: Collection[int]) -> set[int]:
         """Return the missing statements of which a spared statement is the edited form."""
