@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime, timedelta
 
+import boto3
 import pytest
 import time_machine
 
@@ -43,7 +44,9 @@ class Policy:
         resources = {"Role": cloud.role}
         if declared:
             self._write(*declared)
-        if kind == "Policy":
+        if kind == "Key":
+            resources["Key"] = ("AWS::KMS::Key", self.key_id, {"KeyPolicy": build_policy(*declared)})
+        elif kind == "Policy":
             resources["Policy"] = ("AWS::IAM::Policy", "main", properties | {"Roles": ["worker"]})
         elif declared:
             resources["Role"] = (*cloud.role[:2], cloud.role[2] | {"Policies": [properties]})
@@ -64,15 +67,19 @@ class Policy:
         self.cloud.iam.put_role_policy(RoleName="worker", PolicyName="main", PolicyDocument=text)
         return text
 
+    def _build_record(self, text):
+        request = {"roleName": "worker", "policyName": "main", "policyDocument": text}
+        return build_record("iam", "PutRolePolicy", request)
+
     def edit(self, person, *statements, is_scanned=True):
         """Write the policy an hour after the last step. CloudTrail has no record if `person` is None."""
         self.traveller.shift(timedelta(hours=1))
-        request = {"roleName": "worker", "policyName": "main", "policyDocument": self._write(*statements)}
+        record = self._build_record(self._write(*statements))
         if person:
             caller = build_role_session("Admin", ACCOUNT, f"{person}@example.com")
             caller["sessionContext"]["attributes"] = {"mfaAuthenticated": "true"}
             details = {"userIdentity": caller, "eventTime": format_timestamp(datetime.now(UTC))}
-            self.logged.append(build_record("iam", "PutRolePolicy", request) | details)
+            self.logged.append(record | details)
         self.traveller.shift(timedelta(hours=1))
         if is_scanned:
             self.ids = list(self.cloud.scan().values()) or self.ids
@@ -105,10 +112,31 @@ class Policy:
         return done.out
 
 
+class KeyPolicy(Policy):
+    """The policy of the stack's KMS key."""
+
+    def __init__(self, *arguments, **options) -> None:
+        self.kms = boto3.client("kms", region_name="us-east-1")
+        self.key_id = self.kms.create_key()["KeyMetadata"]["KeyId"]
+        super().__init__(*arguments, kind="Key", **options)
+
+    def _write(self, *statements):
+        text = json.dumps(build_policy(*statements))
+        self.kms.put_key_policy(KeyId=self.key_id, PolicyName="default", Policy=text)
+        return text
+
+    def _build_record(self, text):
+        return build_record("kms", "PutKeyPolicy", {"keyId": self.key_id, "policy": text})
+
+    def read(self):
+        text = self.kms.get_key_policy(KeyId=self.key_id, PolicyName="default")["Policy"]
+        return sort(*json.loads(text)["Statement"])
+
+
 @pytest.fixture
 def deploy(cloud: Cloud, monkeypatch):
     with time_machine.travel(datetime.now(UTC)) as traveller:
-        yield lambda *declared, **options: Policy(
+        yield lambda *declared, create=Policy, **options: create(
             cloud, monkeypatch, *declared, traveller=traveller, **options
         )
 
@@ -232,6 +260,20 @@ def test_allow_is_restored_if_the_record_of_its_removal_is_gone(deploy):
     del policy.logged[0]
     policy.revert()
     assert policy.read() == sort(READ, JOBS)
+
+
+def test_key_policy_regains_its_administrator_but_not_a_user_that_a_colleague_removed(deploy):
+    def grant(sid, action, name):
+        return allow(sid, action, "*", Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:{name}"})
+
+    owner, user = grant("Owner", "kms:*", "root"), grant("User", "kms:Decrypt", "role/app")
+    audit = grant("Audit", "kms:DescribeKey", "role/audit")
+    public = allow("Public", "kms:*", "*", Principal="*")
+    policy = deploy(owner, user, audit, create=KeyPolicy)
+    policy.edit("eve", owner, user, audit, public)
+    policy.edit("tom", audit, public)
+    policy.revert()
+    assert policy.read() == sort(owner, audit)
 
 
 BETWEEN_SCANS = {

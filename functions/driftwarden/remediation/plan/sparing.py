@@ -40,7 +40,7 @@ from driftwarden.remediation.safeguards.target_values import choose_target
 from driftwarden.scan.resource.result import EvaluatedDifference, EvaluatedResource
 from driftwarden.scan.stack import StackScanDetails
 from driftwarden.secrets.output.shown import hide
-from driftwarden.severity.policies.elements import Statement, extract_statements, is_allow
+from driftwarden.severity.policies.elements import Statement, extract_statements, is_allow, matches_action
 from driftwarden.severity.policies.scope import StatementIndex
 
 _Spared: TypeAlias = Mapping[ItemKey, Collection[int]]
@@ -214,7 +214,9 @@ class _AuthorSplit:
         """Return the missing `Allow` statements that only other people removed, and what they left of one."""
         edit = self._edit
         live = hash_statements(edit.live)
-        lost = {i: hash_lost_grants(item, live) for i, item in edit.missing.items() if is_allow(item)}
+        lost = {
+            i: hash_lost_grants(item, live) for i, item in edit.missing.items() if _can_stay_missing(item)
+        }
         if not any(lost.values()):
             return set()
         # The history names only one session of an automated role, so another session is not another author.
@@ -279,6 +281,12 @@ class _AuthorSplit:
             if _shares_sid(item, kept)
             or (is_allow(item) and not removed.covers(item) and any(_overlaps(item, other) for other in kept))
         }
+
+
+def _can_stay_missing(statement: Statement) -> bool:
+    """KMS rejects a key policy that locks its writer out, and the intruder's grant would then stay."""
+    administers_key = "Principal" in statement and matches_action(statement, "kms:putkeypolicy")
+    return is_allow(statement) and not administers_key
 
 
 def _overlaps(first: Statement, second: Statement) -> bool:
