@@ -1,4 +1,4 @@
-"""The acceptances that release 0.14.0 stored still apply."""
+"""The acceptances that earlier releases stored still apply."""
 
 from __future__ import annotations
 
@@ -30,3 +30,11 @@ def test_acceptance_of_a_derived_value_ends_only_if_the_template_declares_that_v
 ) -> None:
     entry = AcceptanceEntry.model_validate(STORED | {"path": path})
     assert entry.is_redeclared(make_record("RDS::DBInstance", declared, physical_id="db")) is has_ended
+
+
+@pytest.mark.parametrize(("group", "has_ended"), [(1, False), (2, True)])
+def test_acceptance_outlasts_the_new_spelling_of_an_ipv6_block(group: int, *, has_ended: bool) -> None:
+    """0.18.0 computed this hash for `allow 2001:db8:0:1::/64;`."""
+    entry = AcceptanceEntry.model_validate(STORED | {"path": ["Value"], "declarationDigest": "f415691ec520"})
+    record = make_record("SSM::Parameter", {"Value": f"allow 2001:db8:0:{group}:0:0:0:0/64;"})
+    assert entry.is_redeclared(record) is has_ended

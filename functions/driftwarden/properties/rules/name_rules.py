@@ -188,7 +188,9 @@ _KMS_KEY = re.compile(r"(K[Mm][Ss]|Master|Encryption)Key(I[dD]|Identifier|Arn|AR
 _COMPUTE_RESOURCE = re.compile(r"\.(Cluster|ComputeEnvironment|Job(Definition|Queue)|TaskDefinition)$")
 _RESOURCE_NAME = re.compile(r"\.(Cluster|EventBus|Function|Stream|SnsTopic)Name$")
 _RESOURCE_ID = re.compile(r"(HostedZoneId|Identifiers?)$")
-_ADDRESS_RANGE = re.compile(r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange)$")
+_ADDRESS_RANGE = re.compile(
+    r"((Cidr|CIDR)(s|Ip|Ipv6|IP|Blocks?|List)?|IpRange|Ipv6(Prefix(es)?|AddressRange))$"
+)
 _IP_ADDRESS = re.compile(r"(?<!Mail)(?<!mail)Address(es)?$")
 _DOMAIN = re.compile(r"(D(NS|ns)Name|Domains?|DomainNames?|HostedZoneName|CNAMEs|Host[Nn]ame)$")
 _TIME = re.compile(r"(Date|Time|Timestamp|[a-z]At)$")

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final, TypeAlias
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.resources.spec.networks import normalize_cidr
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.siblings import ChainedLookup, SiblingLookup, list_or_empty, refers_to
 
@@ -140,7 +141,9 @@ def accept_attached(type_name: str, reference: str, field: str) -> Controller:
             return False
         for attachment in value.all_stacks.find_by_type(type_name):
             properties = attachment.properties
-            if refers_to(properties.get(reference), value.record) and properties.get(field) == value.actual:
+            # EC2 shortens an IPv6 block, which `Fn::Cidr` writes in full.
+            is_same = normalize_cidr(str(properties.get(field))) == normalize_cidr(str(value.actual))
+            if is_same and refers_to(properties.get(reference), value.record):
                 return True
         return False
 

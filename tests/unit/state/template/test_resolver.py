@@ -96,7 +96,7 @@ def resolve(properties: str, lookups: Lookups | None = None, kind: str = "SSM::P
         ("!FindInMap [Sizes, 1, true]", "small"),
         ("!FindInMap [Sizes, 2, true, DefaultValue: big]", "big"),
         ("!Cidr [10.7.0.0/16, 2, 8]", ["10.7.0.0/24", "10.7.1.0/24"]),
-        ("!Cidr ['2001:db8::/56', 2, 64]", ["2001:db8::/64", "2001:db8:0:1::/64"]),
+        ("!Cidr ['2001:db8::/56', 2, 64]", ["2001:db8:0:0:0:0:0:0/64", "2001:db8:0:1:0:0:0:0/64"]),
         ("[!If [Always, a, b], !If [Never, a, b], !If [Maybe, a, a]]", ["a", "b", "a"]),
         ("{Condition: Always}", {"Condition": "Always"}),
         ("[? done, ??, ?, {?: Z?rich}]", ["? done", "??", "?", {"?": "Z?rich"}]),

@@ -15,6 +15,7 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue, accept_attached, accept_if
 from driftwarden.resources.spec.converters import drop_empty_result, non_empty, pick, tag_list, to_camel_case
 from driftwarden.resources.spec.identity import LiveAttribute
+from driftwarden.resources.spec.networks import normalize_cidr
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -115,7 +116,7 @@ def _find_declared_blocks(record: ResourceState, stack: SiblingLookup) -> Iterat
         if declared.get("VpcId") != record.physical_id:
             continue
         if block := declared.get("CidrBlock") or declared.get("Ipv6CidrBlock"):
-            yield block
+            yield normalize_cidr(str(block))
         elif "Ipv4IpamPoolId" in declared:
             yield lambda block: ":" not in block
         else:
