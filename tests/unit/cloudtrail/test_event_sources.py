@@ -19,6 +19,7 @@ from driftwarden.cloudtrail.event_sources import get_source_region, list_event_s
         ("AWS::DynamoDB::GlobalTable", {"dynamodb", "autoscaling"}),
         ("AWS::ECR::PublicRepository", {"ecr", "ecr-public"}),
         ("AWS::WorkSpacesWeb::Portal", {"workspaces-web"}),
+        ("AWS::EventsV2::EventBus", {"eventsv2", "events"}),
         ("Custom::LogRetention", {"logs"}),
         ("Custom::VpcRestrictDefaultSG", {"ec2"}),
     ],
@@ -49,6 +50,7 @@ def test_global_service_logs_in_one_region(service: str, region: str, expected: 
             {"resourceARNList": ["arn:aws:cloudwatch:eu-west-1:1:alarm:a"]},
             "AWS::CloudWatch::Alarm",
         ),
+        ("autoscaling", None, "AWS::AutoScalingPlans::ScalingPlan"),
         ("application-autoscaling", None, "AWS::ApplicationAutoScaling::ScalableTarget"),
     ],
 )

@@ -53,6 +53,11 @@ class StackDescription:
         return time
 
     @property
+    def was_never_updated(self) -> bool:
+        """A stack from a change set has a `LastUpdatedTime` at once: the time at which that was executed."""
+        return self.status.startswith("CREATE_") or self.updated_at == self.item["CreationTime"]
+
+    @property
     def revision(self) -> str:
         """Changes with every stack operation, and therefore with the template, parameters and resource ids.
 

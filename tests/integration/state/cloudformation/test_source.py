@@ -327,3 +327,13 @@ def test_express_deploy_may_still_be_applied_for_an_hour(
     clock.advance(timedelta(minutes=minutes), tick=False)
     source = account.open_source()
     assert [source.load(ref).is_stabilizing for ref in (SHOP, CHILD)] == [is_stabilizing] * 2
+
+
+@pytest.mark.parametrize(("status", "is_first"), [("CREATE_COMPLETE", True), ("UPDATE_COMPLETE", False)])
+def test_stack_from_a_change_set_is_a_first_deployment(
+    account: Account, status: str, *, is_first: bool
+) -> None:
+    description = account.deploy_queue().description
+    executed_at = description["CreationTime"] + timedelta(seconds=12)
+    description |= {"StackStatus": status, "LastUpdatedTime": executed_at}
+    assert account.open_source().load(SHOP).origin.is_first_deployment is is_first
