@@ -24,7 +24,7 @@ from driftwarden.reports.document import Notice
 from driftwarden.resources.registry import locate_in_parent
 from driftwarden.resources.services.ec2.rule_ids import fetch_rule_ids, get_group_id, iter_inline_rules
 from driftwarden.resources.services.ec2.security_group import SECURITY_GROUP
-from driftwarden.resources.services.ec2.single_rules import get_rule_id
+from driftwarden.resources.services.ec2.security_group_rules import get_rule_id
 from driftwarden.resources.spec.compound import ParentElement
 
 _LiveIds: TypeAlias = Mapping[ParentElement, str]

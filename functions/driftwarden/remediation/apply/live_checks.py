@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from driftwarden.core.answer import YES, Answer
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.model import ABSENT, UNKNOWN, PropertyPath
 from driftwarden.core.policy_copies import get_target, remove_target
 from driftwarden.core.property_paths import is_within, overlaps
@@ -97,6 +97,10 @@ def _check_item(item: PlanItem, result: EvaluatedResource | None) -> Answer:
     after = strip_fingerprints(item.target)
     for finding in result.findings:
         if finding.path == path and item.is_planned_value(finding.live):
+            continue
+        # Masked keys are numbered by position, so another stack's element takes the path of a removed one.
+        is_foreign = finding.suppression and finding.suppression.kind is SuppressionKind.OTHER_STACK
+        if is_foreign and finding.masked_id:
             continue
         if _contradicts(finding, path, before, after):
             cause = "differs from the planned value"

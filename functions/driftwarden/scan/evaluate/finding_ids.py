@@ -18,7 +18,7 @@ from dataclasses import replace
 
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import complete_id, compute_finding_id, require_full_id
-from driftwarden.core.findings import Finding
+from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
 from driftwarden.core.model import ABSENT
@@ -31,10 +31,14 @@ from driftwarden.wording.display import format_location
 
 
 def assign_ids(stack: StackId, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield all findings of one resource with their ids. One without an identity gets the id of its path."""
+    """Yield all findings of one resource with their ids.
+
+    One without an identity gets the id of its path. `select_findings` refuses that, so it offers no revert.
+    """
     for finding, identity in zip(findings, _list_identities(findings), strict=True):
         text = identity or format_path(finding.path)
-        yield replace(finding, id=compute_finding_id(stack, finding.logical_id, text))
+        finding_id = compute_finding_id(stack, finding.logical_id, text)
+        yield replace(finding, id=finding_id, revertible=finding.revertible and identity is not None)
 
 
 def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Finding]:
@@ -95,4 +99,7 @@ def _describe_identity(finding: Finding) -> str | None:
     unnumbered_path = re.sub(r'~\d+("?)$', r"\1", path)
     # The level from a rule file is left out, because the CLI can use another file than the scanner.
     level = finding.severity.built_in_level or finding.severity.level
-    return to_plain_masks(json.dumps([unnumbered_path, is_removed, level, value], sort_keys=True))
+    parts = [unnumbered_path, is_removed, level, value]
+    if finding.suppression and finding.suppression.kind is SuppressionKind.OTHER_STACK:
+        parts.append(finding.suppression.by)  # Another stack's secret element looks like an added one.
+    return to_plain_masks(json.dumps(parts, sort_keys=True))

@@ -45,7 +45,8 @@ def mask_sibling_secrets(
     }
     if not any(elements.values()):
         return baseline
-    differ = ResourceDiffer.from_record(record, baseline.values, scope.context)
+    # An id does not lift the masks: the rule that a stack update replaces has another id and an old secret.
+    differ = ResourceDiffer.from_record(replace(record, identified_rules={}), baseline.values, scope.context)
     for shared in list_shared_properties(differ, (path for path in elements if elements[path])):
         path = shared.prop.schema_path
         secrets = list(_iter_secret_fields(shared, scope, is_differing=overlaps(path, differing)))

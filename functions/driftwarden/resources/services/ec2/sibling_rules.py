@@ -21,6 +21,7 @@ from driftwarden.resources.services.ec2.security_group_rules import (
     PEERS,
     build_rule_key,
     flatten_permissions,
+    get_rule_id,
     pick_present,
     split_by_peer,
 )
@@ -59,17 +60,16 @@ def _build_traffic_key(rule: Mapping[str, Any]) -> frozenset[tuple[str, str]]:
     return build_rule_key(pick_present(rule, *_KEY_FIELDS))
 
 
-def _fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
+def fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> bool:
     """Return whether a live rule can be the declared one, of which some values are unknown or secret.
 
-    Each such placeholder takes the live rule's value. One that is used twice, as for both ports, must stand
-    for the same value. None may stand for "any" address or protocol, so that an open rule is still reported.
+    Each such placeholder takes the live rule's value. One that is used for both ports must stand for one
+    port. None may stand for "any" address or protocol, so that an open rule is still reported.
     """
-    values = {value: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
-    known = dict(declared)
-    for name, value in declared.items():
-        if _is_hidden_text(value):
-            known[name] = values[value]
+    values = {name: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
+    known = {**declared, **values}
+    if "ToPort" in values and declared["ToPort"] == declared.get("FromPort"):
+        known["FromPort"] = values["ToPort"]
 
     is_open = any(str(value) in ("0.0.0.0/0", "::/0", "-1") for value in values.values())
     return not is_open and is_declared_rule(known, live)
@@ -82,10 +82,21 @@ def _is_hidden_text(value: Any) -> bool:
 def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
     """Build a predicate for live rules. A rule with hidden values can fit many, but explains only one."""
     if is_hidden(pick_present(declared, *_KEY_FIELDS)):
-        return MatchOne(partial(_fits_declared_rule, declared), declared)
+        return MatchOne(partial(fits_declared_rule, declared), declared)
     if declared.get("SourceSecurityGroupName"):
         return partial(is_declared_rule, declared)
     return MatchByKey(_build_traffic_key, _build_traffic_key(declared))
+
+
+def may_hide_rule_of(declared: Mapping[str, Any], group: ResourceState) -> bool:
+    """Return whether a rule may be in a group, and a hidden value keeps us from finding it there."""
+    if is_hidden(declared.get("GroupId")):
+        return True
+    return is_hidden(pick_present(declared, *_KEY_FIELDS)) and _is_in_group(declared, group)
+
+
+def _is_in_group(declared: Mapping[str, Any], group: ResourceState) -> bool:
+    return refers_to(declared.get("GroupId") or declared.get("GroupName"), group, "GroupName")
 
 
 def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
@@ -93,10 +104,13 @@ def build_sibling_rule_finder(kind: str) -> OwnedElementsFinder:
 
     def find_rules(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
         peers = PEER_FIELDS_BY_DIRECTION[kind]
-        declarations = [other.properties for other in stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")]
+        separate = stack.find_by_type(f"AWS::EC2::SecurityGroup{kind}")
+        declarations = [
+            record.identified_rules.get(get_rule_id(other), other.properties) for other in separate
+        ]
         declarations += [call.request for call in find_sdk_calls(stack, f"AuthorizeSecurityGroup{kind}")]
         for declared in (*declarations, *_find_emr_rules(kind, stack)):
-            if refers_to(declared.get("GroupId") or declared.get("GroupName"), record, "GroupName"):
+            if _is_in_group(declared, record):
                 rules = [*flatten_permissions(list_or_empty(declared.get("IpPermissions")), peers)]
                 yield from map(_build_rule_matcher, rules or split_by_peer(declared))
 
