@@ -37,9 +37,11 @@ class RevertCase(Case):
 
     Attributes:
         properties: The template's properties.
+        others: More resources of a CloudFormation stack, as `[type, physical id, properties]` by logical id.
         responses: AWS's responses before the edit, and again after the first write, by operation. A text is
             an error code, and the default is an empty response. `GetResource` has only the properties.
         edit: What the edit changes in those responses, by a path such as `GetRole.Role.Tags.0`. null removes.
+        restores: By write, the reads whose edits it undoes. By default, the first write undoes all.
         captured: Whether the stack is cdkd's, with a capture from before the edit. Otherwise it is a
             CloudFormation stack without a snapshot.
         rejections: By operation, the error codes with which AWS answers its first requests.
@@ -55,8 +57,10 @@ class RevertCase(Case):
     resource_type: str
     physical_id: str
     properties: dict[str, Any]
+    others: dict[str, tuple[str, str, dict[str, Any]]] = Field(default_factory=dict)
     responses: dict[str, Any]
     edit: dict[str, Any]
+    restores: dict[str, list[str]] = Field(default_factory=dict)
     captured: bool = False
     rejections: dict[str, list[str]] = Field(default_factory=dict)
     options: list[str] = Field(default_factory=list)
@@ -104,7 +108,7 @@ class CaseAccount:
         case = self._case
         resource = (case.resource_type, case.physical_id, case.properties)
         if not case.captured:
-            FakeCloudFormation(self._monkeypatch).deploy("Shop", {"It": resource})
+            FakeCloudFormation(self._monkeypatch).deploy("Shop", {"It": resource, **case.others})
             return "--source", "cloudformation"
 
         record = make_record(case.resource_type, case.properties, physical_id=case.physical_id)
@@ -122,7 +126,9 @@ class CaseAccount:
             self.requests.append({operation: map_leaves(params, _parse_policy)})
             if codes := self._rejections.get(operation):
                 return build_client_error(codes.pop(0), operation)
-            self._responses = self._case.responses
+            original = self._case.responses
+            restored = self._case.restores.get(operation, {*self._responses, *original})
+            self._responses = {**self._responses, **{name: original.get(name, {}) for name in restored}}
 
         response = copy.deepcopy(self._responses.get(operation, {}))
         if isinstance(response, str):

@@ -21,6 +21,7 @@ from driftwarden.remediation.model.items import ItemKey, PlanItem, PlannedRemova
 from driftwarden.remediation.model.jobs import RevertJob
 from driftwarden.remediation.model.plan import PlanContent, RefusalKind, sort_by_severity
 from driftwarden.remediation.plan.corrections import apply_corrections
+from driftwarden.remediation.plan.obstacles import ObstacleFinder
 from driftwarden.remediation.plan.planner import plan_resource
 from driftwarden.remediation.plan.removal import Corrections, list_corrections
 from driftwarden.remediation.write.dependents import complete_update
@@ -58,18 +59,22 @@ def settle_plan(
     mixed = {step.logical_id for step in plan.resources} & {entry.logical_id for entry in plan.removals}
     offered = {name: [item for _, item in pairs if _is_offered(item)] for name, pairs in items.items()}
     tried = {(name, _get_paths(own)) for name, own in offered.items() if name not in mixed}
+    obstacles = ObstacleFinder(scan)
 
-    while jobs := [job for job in select(plan) if (job.logical_id, job.paths) not in tried]:
-        refusals: dict[ItemKey, Blocker] = {}
+    while True:
+        jobs = select(plan)
+        refusals = obstacles.find_blockers(jobs)
         for job in jobs:
             name = job.logical_id
+            if (name, job.paths) in tried:
+                continue
             tried.add((name, job.paths))
             trial = _SelectionTrial(results[name], scan, check_access)
             for path, blocker in trial.explain_blockers(job.items, offered[name]).items():
                 refusals[ItemKey(name, path)] = blocker
-        if refusals:
-            plan = _refuse_items(plan, refusals)
-    return plan
+        if not refusals:
+            return plan
+        plan = _refuse_items(plan, refusals)
 
 
 def _is_offered(item: PlanItem) -> bool:

@@ -21,9 +21,17 @@ from driftwarden.remediation.model.items import ItemKey, PlanItem
 from driftwarden.remediation.model.plan import RefusedResource
 from driftwarden.remediation.model.status import RevertStatus
 from driftwarden.remediation.safeguards.prerequisites import find_prerequisites
-from driftwarden.remediation.safeguards.replacements import find_required_put_backs
+from driftwarden.remediation.safeguards.replacements import find_child_users, find_required_put_backs
 
 _Items: TypeAlias = Iterable[tuple[str, PlanItem]]
+
+
+def _merge(*orders: dict[ItemKey, list[ItemKey]]) -> dict[ItemKey, list[ItemKey]]:
+    merged: dict[ItemKey, list[ItemKey]] = {}
+    for order in orders:
+        for key, earlier in order.items():
+            merged[key] = list(dict.fromkeys([*merged.get(key, ()), *earlier]))
+    return merged
 
 
 class PutBackTracker:
@@ -43,14 +51,14 @@ class PutBackTracker:
         self._failed = {ItemKey(logical_id, item.path_segments) for logical_id, item in unwritten}
         written = list(items)
         self.dependencies = find_required_put_backs(context, [*written, *unwritten])
-        self._prerequisites = find_prerequisites(context, written, self.dependencies)
+        self._users = find_child_users(context, written)
+        self._prerequisites = find_prerequisites(context, written, _merge(self.dependencies, self._users))
         self._held: dict[ItemKey, str] = {}
 
     @property
     def order(self) -> dict[ItemKey, list[ItemKey]]:
         """For each item that waits, the items that are sent before it."""
-        keys = {**self.dependencies, **self._prerequisites}
-        return {key: [*self.dependencies.get(key, ()), *self._prerequisites.get(key, ())] for key in keys}
+        return _merge(self.dependencies, self._prerequisites, self._users)
 
     def hold(self, put_back: ItemKey, reason: str) -> None:
         """Skip a put-back that proved to be a separate edit. No removal waits for it any longer."""

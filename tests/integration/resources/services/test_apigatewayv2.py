@@ -299,7 +299,8 @@ def test_removing_route_authorization_warns(route: tuple[Api, str]) -> None:
     api.sandbox.record("Route", "AWS::ApiGatewayV2::Route", name, template, observedProperties=observed)
     assert any("anyone can call" in text for text in api.sandbox.list_warnings())
     ((_, params),) = capture_writes(ROUTE, {"GetRoute": JWT_ROUTE}, {"AuthorizationType": "NONE"})
-    assert params == {"ApiId": "a1", "RouteId": "r1", "AuthorizationType": "NONE", "AuthorizationScopes": []}
+    cleared = {"AuthorizationScopes": [], "AuthorizerId": ""}
+    assert params == {"ApiId": "a1", "RouteId": "r1", "AuthorizationType": "NONE", **cleared}
 
 
 def test_plan_refuses_missing_authorization_type(route: tuple[Api, str]) -> None:

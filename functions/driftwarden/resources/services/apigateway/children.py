@@ -19,6 +19,7 @@ from driftwarden.resources.spec.children import (
 )
 from driftwarden.resources.spec.converters import pick
 from driftwarden.resources.spec.expansion import is_defined_in
+from driftwarden.resources.spec.obstacles import Obstacle, build_authorizer_obstacle
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.writes import Write
@@ -67,6 +68,21 @@ def _has_methods_or_subresources(resource: Child, read: ChildRead) -> bool:
         if other["id"] == resource["id"] and other.get("resourceMethods"):
             return True
     return False
+
+
+def _list_authorized_methods(authorizer: Child, read: ChildRead) -> Iterator[Obstacle]:
+    declared = {
+        (other.properties.get("ResourceId"), other.properties.get("HttpMethod")): other.logical_id
+        for other in read.siblings.values()
+        if other.resource_type == "AWS::ApiGateway::Method"
+    }
+    for resource in read.fetch(LIST_RESOURCES):
+        for verb, method in resource.get("resourceMethods", {}).items():
+            is_authorized = method.get("authorizationType") in ("COGNITO_USER_POOLS", "CUSTOM")
+            if is_authorized and method.get("authorizerId") == authorizer["id"]:
+                name = _identify_method({"httpMethod": verb, "path": resource["path"]})
+                owner = declared.get((resource["id"], verb), "")
+                yield build_authorizer_obstacle("Methods", name, owner, read)
 
 
 def _describe_stage(stage: Child, read: ChildRead) -> Child:
@@ -219,6 +235,7 @@ REST_API_CHILDREN = (
             Write("DeleteAuthorizer", {**_API, "authorizerId": "{child.id}"}),
             resources=(_ARN + "/authorizers/{child.id}",),
             warning="methods can no longer use the authorizer",
+            list_obstacles=_list_authorized_methods,
         ),
     ),
 )

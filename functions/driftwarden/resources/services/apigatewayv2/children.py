@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from operator import itemgetter
 from typing import Final
 
@@ -14,6 +15,7 @@ from driftwarden.resources.spec.children import (
     list_call,
 )
 from driftwarden.resources.spec.expansion import is_defined_in
+from driftwarden.resources.spec.obstacles import Obstacle, build_authorizer_obstacle
 from driftwarden.resources.spec.value_pairs import pair_fields
 from driftwarden.resources.spec.writes import Write
 
@@ -38,6 +40,19 @@ def _is_public_route(route: Child) -> bool:
     key = route["RouteKey"]
     is_entry = key in ("$connect", "$default") or (" /" in key and not key.startswith("OPTIONS "))
     return is_entry and route.get("AuthorizationType", "NONE") == "NONE" and not route.get("ApiKeyRequired")
+
+
+def _list_authorized_routes(authorizer: Child, read: ChildRead) -> Iterator[Obstacle]:
+    declared = {
+        other.physical_id.replace("/", "|").rpartition("|")[2]: other.logical_id
+        for other in read.siblings.values()
+        if other.resource_type == "AWS::ApiGatewayV2::Route"
+    }
+    for route in read.fetch(LIST_ROUTES):
+        is_authorized = route.get("AuthorizationType") in ("CUSTOM", "JWT")
+        if is_authorized and route.get("AuthorizerId") == authorizer["AuthorizerId"]:
+            owner = declared.get(route["RouteId"], "")
+            yield build_authorizer_obstacle("Routes", identify_route(route), owner, read)
 
 
 API_CHILDREN = (
@@ -97,6 +112,7 @@ API_CHILDREN = (
             Write("DeleteAuthorizer", {**_API, "AuthorizerId": "{child.AuthorizerId}"}),
             resources=(_ARN + "/authorizers/{child.AuthorizerId}",),
             warning="routes can no longer use the authorizer",
+            list_obstacles=_list_authorized_routes,
         ),
     ),
 )

@@ -46,6 +46,8 @@ def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[
     request["AuthorizationType"] = kind
     if kind in _WITH_AUTHORIZER:
         request["AuthorizerId"] = update.desired.get("AuthorizerId", "")
+    elif update.live.get("AuthorizerId"):
+        request["AuthorizerId"] = ""  # Otherwise the route keeps its link to the authorizer.
     if kind == "JWT" or update.live.get("AuthorizationScopes"):
         request["AuthorizationScopes"] = update.desired.get("AuthorizationScopes") or []
     return request

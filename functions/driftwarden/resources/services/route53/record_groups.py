@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -16,15 +16,17 @@ from driftwarden.resources.services.route53.record_requests import (
     find_record,
     find_zone,
     get_text,
+    list_conflicts,
 )
 from driftwarden.resources.services.route53.records import (
     RECORD_SET,
     REROUTE_WARNING,
     TTL_WARNING,
 )
-from driftwarden.resources.services.route53.zone import ZONE_NOT_FOUND
+from driftwarden.resources.services.route53.zone import ZONE_NOT_FOUND, strip_zone_prefix
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import pick
+from driftwarden.resources.spec.obstacles import Obstacle
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.responses import NotAddressableError
@@ -75,6 +77,24 @@ def _upsert_records(update: ResourceUpdate) -> None:
         update.call("ChangeResourceRecordSets", build_upserts(zone, records))
 
 
+def _list_obstacles(written: Any, context: ResourceRead) -> Iterator[Obstacle]:
+    """Yield the records that took the place of a deleted one. The stack's zone reports them as additions."""
+    owners = {
+        strip_zone_prefix(other.physical_id): other.logical_id
+        for other in context.siblings.values()
+        if other.resource_type == "AWS::Route53::HostedZone"
+    }
+    records = [item for item in list_or_empty(written) or [written] if isinstance(item, Mapping)]
+    for zone, own in _group_by_zone(context, records).items():
+        for record in own:
+            for key in map(identify_record, list_conflicts(context, zone, record)):
+                reason = (
+                    f"Route 53 does not create {identify_record(record)} while the record {key} exists. "
+                    "Delete that record or select its finding too, and revert again"
+                )
+                yield Obstacle(reason, owners.get(strip_zone_prefix(zone), ""), (("Records", key),))
+
+
 def _get_record_key(record: Any) -> str | None:
     if not isinstance(record, Mapping):
         return None
@@ -99,6 +119,7 @@ RECORD_SET_GROUP = ResourceType(
             kind=ComparisonKind.SET,
             element_key=_get_record_key,
             write=_UPSERT_RECORDS,
+            list_obstacles=_list_obstacles,
             warn=(RevertWarning(REROUTE_WARNING, differs_outside("TTL")), RevertWarning(TTL_WARNING)),
             evidence="ListResourceRecordSets reference: sorted by name",
         ),

@@ -53,6 +53,24 @@ def find_record(context: ResourceRead, identity: RecordSetId, declared: Properti
     return None
 
 
+def list_conflicts(context: ResourceRead, zone: str, record: Properties) -> list[Properties]:
+    """Return the zone's records beside which Route 53 does not create this one.
+
+    A CNAME must be alone at its name, and a simple record at its name and type.
+    """
+    name = get_text(record, "Name")
+    request = {"HostedZoneId": zone, "StartRecordName": _encode_name(name)}
+    conflicts = []
+    for other in context.call("ListResourceRecordSets", request).get("ResourceRecordSets", ()):
+        if other["Type"] == record.get("Type"):
+            is_conflict = ("SetIdentifier" in other) != bool(str(record.get("SetIdentifier", "")))
+        else:
+            is_conflict = "CNAME" in (other["Type"], record.get("Type"))
+        if is_conflict and normalize_name(other["Name"]) == normalize_name(name):
+            conflicts.append(other)
+    return conflicts
+
+
 def get_text(declared: Properties, name: str) -> str:
     """Return a property if it is text, otherwise ""."""
     value = declared.get(name)
@@ -116,6 +134,8 @@ def build_upserts(zone: str, records: Iterable[Properties]) -> dict[str, Any]:
 def _serialize_record(desired: Properties) -> dict[str, Any]:
     """Return a whole record, with either its alias target or its values and TTL."""
     fields = {name: value for name, value in desired.items() if value not in (None, "", [], {})}
+    if fields.get("MultiValueAnswer") in (False, "false"):
+        del fields["MultiValueAnswer"]  # Route 53 accepts only true.
     record = pick("Name", "Type", *_ROUTING)(fields)
     if "AliasTarget" in fields:
         return {**record, "AliasTarget": {"EvaluateTargetHealth": False, **fields["AliasTarget"]}}
