@@ -12,3 +12,16 @@
     - ModifyInstanceFleet:
         ClusterId: j-1
         InstanceFleet: {InstanceFleetId: if-1, TargetOnDemandCapacity: 2, TargetSpotCapacity: 0}
+
+- name: cluster-made-visible
+  why: EMR accepts the request to hide a cluster, which stays visible.
+  source: wire/emr/cluster-tags-visibility-and-node-replacement.json
+  resourceType: AWS::EMR::Cluster
+  physicalId: j-1
+  properties: {VisibleToAllUsers: false}
+  responses:
+    DescribeCluster: {Cluster: {Id: j-1, VisibleToAllUsers: false}}
+  edit: {DescribeCluster.Cluster.VisibleToAllUsers: true}
+  requests: []
+  says: EMR ignores a request to hide a cluster
+  status: 2

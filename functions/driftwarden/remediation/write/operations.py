@@ -29,7 +29,7 @@ from driftwarden.remediation.write.update import UpdateContext, is_unset
 from driftwarden.resources.spec.converters import number
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.writes import CustomWrite, ListWrite, RequestBody, TagWrite, Write
+from driftwarden.resources.spec.writes import AnyWrite, RequestBody, TagWrite, Write
 
 PatchOperation = dict[str, str]
 
@@ -58,6 +58,7 @@ def send_tags(write: TagWrite, update: UpdateContext) -> None:
     if name not in update.drifted:
         return
 
+    run_check(write, update)
     to_set, to_remove = update.diff_tags(name)
     params = update.fill(write.params)
     tags_path, keys_path = get_tag_fields(update.spec, write)
@@ -171,7 +172,7 @@ def send_request(write: Write, update: UpdateContext, params: Any, values: Mappi
         write.wait_for(update, response)
 
 
-def run_check(write: Write | ListWrite | CustomWrite, update: UpdateContext) -> None:
+def run_check(write: AnyWrite, update: UpdateContext) -> None:
     """Run the check that a write declares, if any. It raises an error to stop the write."""
     if write.check:
         write.check(update)

@@ -193,8 +193,6 @@ def _run_service_checks(update: UpdateContext) -> None:
     The Cloud Control handler sends the same requests on the caller's behalf, so the same risks apply.
     """
     for write in update.spec.writes:
-        if isinstance(write, TagWrite):
-            continue
         paths = _list_paths(update, write)
         if isinstance(write, Write) and write.sent_by_handler:
             paths = update.drifted  # The handler sends it with every update.

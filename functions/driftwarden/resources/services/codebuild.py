@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_optional_policy
 from driftwarden.resources.spec.batch import RESOURCE_NAMES, BatchRead
@@ -23,7 +24,7 @@ from driftwarden.resources.spec.converters import (
 from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.iam_actions import VPC_LOOKUPS
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.tagging_api import build_arn_template
@@ -214,12 +215,18 @@ def _has_webhook(triggers: Any) -> bool:
     return isinstance(triggers, Mapping) and bool(triggers.get("Webhook"))
 
 
+def _check_badge(update: CheckedUpdate) -> None:
+    is_enabled = update.differs("BadgeEnabled") and update.desired.get("BadgeEnabled")
+    if is_enabled and update.get_desired("Source.Type") == "S3":
+        raise UpdateFailed("a project with an S3 source cannot have a badge. Revert its Source too")
+
+
 _ID_PARAMS: Final = {"name": "{id}", "tags": _get_live_tags}
 # Source and artifacts are sent together: a CODEPIPELINE source requires CODEPIPELINE artifacts.
 _UPDATE_SOURCE = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
 # Each `Write` is a request of its own, with only the properties that name it.
 _UPDATE_ENVIRONMENT = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_uncaptured_fields)
-_SETTINGS = Write("UpdateProject", _ID_PARAMS, finalize_request=_preserve_allowed_fleets)
+_SETTINGS = Write("UpdateProject", _ID_PARAMS, check=_check_badge, finalize_request=_preserve_allowed_fleets)
 _UPDATE_VISIBILITY = Write(
     "UpdateProjectVisibility", {"projectArn": "{main.arn}"}, body=RequestBody.ALL_PROPERTIES
 )

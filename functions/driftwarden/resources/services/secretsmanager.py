@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from driftwarden.core.errors import UpdateFailed
+from driftwarden.core.errors import RolloutFailed, UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.spec.attached_policies import build_policy_collection
 from driftwarden.resources.spec.attached_values import attached_by
@@ -15,7 +15,7 @@ from driftwarden.resources.spec.comparison import KeyedList
 from driftwarden.resources.spec.converters import map_items, non_empty, pick, tag_list
 from driftwarden.resources.spec.iam_actions import KEY_USE
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
@@ -28,6 +28,21 @@ def _check_replica_keys_unchanged(update: CheckedUpdate) -> None:
     desired, live = map(_get_keys_by_region, update.get_values("ReplicaRegions"))
     if any(live[region] != desired[region] for region in live.keys() & desired.keys()):
         raise UpdateFailed("changing a replica's KMS key requires deleting and recreating the replica")
+
+
+def _has_replicated(update: ResourceUpdate) -> bool:
+    """Secrets Manager accepts the request, and reports a failure only in the status of the new replica."""
+    desired, live = map(_get_keys_by_region, update.get_values("ReplicaRegions"))
+    added = desired.keys() - live.keys()
+    replicas = [item for item in update.get("main.ReplicationStatus", []) if item.get("Region") in added]
+    for replica in replicas:
+        if replica.get("Status") == "Failed":
+            cause = replica.get("StatusMessage", "no details given").rstrip(".")
+            raise RolloutFailed(
+                f"the replication to {replica['Region']} failed: {cause}. "
+                "Fix the cause, and retry the replication manually"
+            )
+    return all(replica.get("Status") != "InProgress" for replica in replicas)
 
 
 def _get_keys_by_region(replicas: Iterable[Mapping[str, Any]] | None) -> dict[str, Any]:
@@ -54,6 +69,7 @@ _REPLICAS = ListWrite(
     remove_path="RemoveReplicaRegions",
     batched=True,
     check=_check_replica_keys_unchanged,
+    wait_until=_has_replicated,
 )
 _TAGS = TagWrite("TagResource", "UntagResource", {"SecretId": "{id}"})
 

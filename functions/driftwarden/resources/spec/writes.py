@@ -104,6 +104,7 @@ class TagWrite:
         serialize_tags: Converts `[{Key, Value}]` to the request format.
         serialize_keys: Converts a list of keys to the request format.
         max_tags: The most tags that one request can set, if a resource can have more.
+        check: Raises UpdateFailed if no request may be sent.
         actions: IAM actions of both operations, if they are not `prefix:operation`.
     """
 
@@ -116,6 +117,7 @@ class TagWrite:
     serialize_tags: Callable[[Any], Any] = tag_list
     serialize_keys: Callable[[list[str]], Any] = as_is
     max_tags: int | None = None
+    check: Callable[[CheckedUpdate], None] | None = None
     actions: tuple[str, str] | None = None
 
 

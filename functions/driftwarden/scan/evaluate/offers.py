@@ -21,7 +21,7 @@ from driftwarden.properties.rules.elements import get_property, replace_element
 from driftwarden.resources.registry import find_parent_type, get_declaration
 from driftwarden.resources.spec.siblings import list_or_empty, mapping_or_empty
 from driftwarden.resources.spec.types import ResourceType
-from driftwarden.resources.spec.writes import TagWrite, Write
+from driftwarden.resources.spec.writes import Write
 from driftwarden.resources.writability import find_missing_removal, find_missing_write
 from driftwarden.scan.resource.inherited_tags import find_inherited_tag_refusal
 from driftwarden.scan.resource.result import ComparedResource, ReconciledResource
@@ -203,7 +203,7 @@ def _passes_checks(declaration: ResourceType, update: _OfflineUpdate) -> bool:
 
     props = (prop for path, prop in declaration.properties.items() if update.differs(path))
     for write in dict.fromkeys(write for prop in props for write in prop.writes):
-        if isinstance(write, TagWrite) or not write.check:
+        if not write.check:
             continue
         try:
             if not isinstance(write, Write) or write.when is None or write.when(update):

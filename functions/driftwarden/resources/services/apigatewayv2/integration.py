@@ -7,7 +7,13 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.resources.services.apigatewayv2 import shared
-from driftwarden.resources.spec.citations import CDKD_PROVIDER, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
+from driftwarden.resources.spec.citations import (
+    CDKD_PROVIDER,
+    ERROR_MESSAGE,
+    LIVE_REVERT,
+    RECORDED,
+    TEMPLATE_REFERENCE,
+)
 from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import only_with, required_by
@@ -148,6 +154,13 @@ INTEGRATION = ResourceType(
         ),
     },
     dependencies=(
+        only_with(
+            "IntegrationType",
+            "AWS_PROXY",
+            paths=("PayloadFormatVersion",),
+            value="1.0",
+            evidence=ERROR_MESSAGE,
+        ),
         only_with(
             "ConnectionType", "VPC_LINK", paths=("ConnectionId",), evidence="UpdateIntegration reference"
         ),

@@ -23,7 +23,7 @@ from driftwarden.resources.spec.children import (
 from driftwarden.resources.spec.citations import CDKD_READER, SCHEMA_DESCRIPTION, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import capitalize_keys, number, tag_list, tag_map, to_camel_case
-from driftwarden.resources.spec.dependencies import only_with
+from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.identity import LiveAttribute, id_after
 from driftwarden.resources.spec.prop import Prop
@@ -186,8 +186,12 @@ GRAPHQL_API = ParentType(
         "XrayEnabled": Prop(empty=False, write=_API),
     },
     dependencies=tuple(
-        only_with("AuthenticationType", kind, paths=(config,), evidence=SCHEMA_DESCRIPTION)
+        dependency
         for kind, config in _AUTHENTICATION.items()
+        for dependency in (
+            only_with("AuthenticationType", kind, paths=(config,), evidence=SCHEMA_DESCRIPTION),
+            required_by("AuthenticationType", kind, path=config, evidence=SCHEMA_DESCRIPTION),
+        )
     ),
     is_stateless=True,
 )

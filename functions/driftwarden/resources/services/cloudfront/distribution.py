@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.resources.services.cloudfront.config import (
     CONFIG,
@@ -32,9 +33,9 @@ from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.converters import non_empty, to_request_value
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import TERRAFORM_SET, Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
-from driftwarden.resources.spec.responses import EmptyResponseError, get_path
+from driftwarden.resources.spec.responses import EmptyResponseError, get_list, get_path
 from driftwarden.resources.spec.siblings import list_or_empty
 from driftwarden.resources.spec.tagging_api import build_tags_call
 from driftwarden.resources.spec.types import ResourceType
@@ -103,8 +104,29 @@ def _get_template_name(field: str) -> str:
     return str(name)
 
 
+def _list_missing_origins(distribution: Properties) -> set[str]:
+    """Return the ids to which cache behaviors send requests, but that no origin or origin group has."""
+    config = distribution.get("DistributionConfig")
+    origins = (*get_list(config, "Origins"), *get_list(config, "OriginGroups.Items"))
+    behaviors = (get_path(config, "DefaultCacheBehavior"), *get_list(config, "CacheBehaviors"))
+    targets = {get_path(behavior, "TargetOriginId") for behavior in behaviors} - {ABSENT}
+    return targets - {get_path(origin, "Id") for origin in origins}
+
+
+def _check_origins_exist(update: CheckedUpdate) -> None:
+    if missing := _list_missing_origins(update.desired) - _list_missing_origins(update.live):
+        raise UpdateFailed(
+            f"a cache behavior would send requests to the origin {min(missing)}, which the distribution "
+            "would not have. Revert the origins and the cache behaviors together"
+        )
+
+
 _DISTRIBUTION = Write(
-    "UpdateDistribution", {"Id": "{id}"}, body=RequestBody.CUSTOM, finalize_request=_build_update_request
+    "UpdateDistribution",
+    {"Id": "{id}"},
+    body=RequestBody.CUSTOM,
+    check=_check_origins_exist,
+    finalize_request=_build_update_request,
 )
 _TAGS = TagWrite(
     "TagResource", "UntagResource", {"Resource": "{arn}"}, tags_path="Tags.Items", keys_path="TagKeys.Items"

@@ -167,6 +167,14 @@ def _select_index_throughput(update: ResourceUpdate, desired: Index, live: Index
     return settings
 
 
+def check_billing_mode(update: CheckedUpdate) -> None:
+    """Fail if a table with a vector index would get provisioned capacity."""
+    if update.get("main.VectorIndexes", []) and _get_desired_mode(update) == _PROVISIONED:
+        raise UpdateFailed(
+            "a table with a vector index must be billed on demand. Delete the vector index, and revert again"
+        )
+
+
 def check_table_not_scaled(update: CheckedUpdate) -> None:
     """Fail if the revert changes table capacity that Application Auto Scaling manages."""
     if _CAPACITY_UNITS in update.drifted and _stays_provisioned(update):

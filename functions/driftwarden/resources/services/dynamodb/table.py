@@ -114,7 +114,9 @@ def _update_contributor_insights(update: ResourceUpdate) -> None:
 
 
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceArn": "{main.TableArn}"})
-_BILLING_MODE = CustomWrite(capacity.update_billing_mode, ("UpdateTable",), can_unset=False)
+_BILLING_MODE = CustomWrite(
+    capacity.update_billing_mode, ("UpdateTable",), check=capacity.check_billing_mode, can_unset=False
+)
 _RECOVERY = Write("UpdateContinuousBackups", {"TableName": "{id}"})
 _RESOURCE_POLICY = Write("PutResourcePolicy", {"ResourceArn": "{main.TableArn}"})
 _KINESIS_DESTINATION = CustomWrite(_update_kinesis_destination, changes.KINESIS_OPERATIONS)

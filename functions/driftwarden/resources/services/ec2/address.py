@@ -6,14 +6,16 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
+from driftwarden.core.errors import ReadError, UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.spec.converters import tag_list
 from driftwarden.resources.spec.identity import LiveAttribute
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, stack_expects
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, stack_expects
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import ALL_ELEMENTS, SiblingLookup
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.warnings import by_direction
@@ -30,8 +32,27 @@ def _find_associated_instances(record: ResourceState, stack: SiblingLookup) -> I
             yield other.properties.get("InstanceId")
 
 
+_DESCRIBE_INSTANCE: Final = Call("DescribeInstances", detects_deletion=False)
+
+
+def _check_one_interface(update: CheckedUpdate) -> None:
+    if update.is_unset("InstanceId"):
+        return
+    try:
+        response = update.call_read(
+            _DESCRIBE_INSTANCE.operation, {"InstanceIds": [update.desired["InstanceId"]]}
+        )
+    except ReadError:
+        return  # The association does not need this permission.
+    if len(get_list(response, "Reservations.0.Instances.0.NetworkInterfaces")) > 1:
+        raise UpdateFailed(
+            "EC2 does not associate an address with an instance that has several network interfaces. "
+            "Associate it with the right interface manually"
+        )
+
+
 _TAGS: Final = replace(TAGS, params={"Resources": ["{id.1}"]})
-_ASSOCIATE: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"})
+_ASSOCIATE: Final = Write("AssociateAddress", {"AllocationId": "{id.1}"}, check=_check_one_interface)
 _DISASSOCIATE: Final = Write("DisassociateAddress", {"AssociationId": "{main.AssociationId}"})
 
 
@@ -99,5 +120,6 @@ ADDRESS = ResourceType(
         "PublicIpv4Pool": Prop(),
         "Tags": Prop(tag_list, write=_TAGS),
     },
+    update_read_calls=(_DESCRIBE_INSTANCE,),
     writes=(_DISASSOCIATE, _ASSOCIATE, _TAGS),
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT, ResourceState
 from driftwarden.resources.services.ec2.common import TAGS, build_id_batch
 from driftwarden.resources.services.ec2.vpc_children import VPC_CHILDREN
@@ -208,9 +209,24 @@ VPC = ParentType(
     writes=(_ENABLE_DNS, _HOST_NAMES, _DISABLE_DNS, _VPC_TENANCY, TAGS),
 )
 
+
+def _check_ipv6_range(update: CheckedUpdate) -> None:
+    assigns = update.differs("AssignIpv6AddressOnCreation") and update.desired.get(
+        "AssignIpv6AddressOnCreation"
+    )
+    if assigns and update.is_unset("Ipv6CidrBlock"):
+        raise UpdateFailed(
+            "EC2 assigns IPv6 addresses only in a subnet that has an IPv6 range. Associate the range, and "
+            "revert again"
+        )
+
+
 # The operation changes one attribute at a time.
 _SUBNET_ATTRIBUTE = Write(
-    "ModifySubnetAttribute", {"SubnetId": "{id}"}, body=RequestBody.ONE_PROPERTY_PER_REQUEST
+    "ModifySubnetAttribute",
+    {"SubnetId": "{id}"},
+    body=RequestBody.ONE_PROPERTY_PER_REQUEST,
+    check=_check_ipv6_range,
 )
 
 

@@ -318,7 +318,7 @@ CLUSTER = ResourceType(
             initial_value=UNKNOWN,
             evidence="RunJobFlow reference: the default depends on how the cluster is created",
             write=_VISIBILITY,
-            warn=RevertWarning("only the cluster's creator can manage it", becomes(False)),
+            refuse=RevertWarning("EMR ignores a request to hide a cluster from other users", becomes(False)),
         ),
     },
     writes=(
