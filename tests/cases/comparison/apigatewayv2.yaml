@@ -67,3 +67,31 @@
       ConnectionId: abc123
   outcome: drifted
   changed: [TlsConfig]
+
+- name: passthrough-of-an-http-api
+  why: An HTTP API discards it.
+  source: wire/apigatewayv2/websocket-header-and-method-route-selection-stage-description-and-passthrough.json
+  resource:
+    resourceType: AWS::ApiGatewayV2::Integration
+    properties: {IntegrationType: HTTP_PROXY, PassthroughBehavior: NEVER}
+    aws: {IntegrationType: HTTP_PROXY}
+  outcome: clean
+
+- name: passthrough-set-on-a-websocket-api
+  why: It starts as WHEN_NO_MATCH.
+  source: wire/apigatewayv2/websocket-integration-empty-template-parameter-cleared-stage-tags-and-not-found.json
+  resource:
+    resourceType: AWS::ApiGatewayV2::Integration
+    properties: {IntegrationType: HTTP}
+    aws: {IntegrationType: HTTP, PassthroughBehavior: NEVER}
+  outcome: clean
+  undeclared: [PassthroughBehavior]
+
+- name: authorizer-removed-from-a-route
+  why: Cloud Control does not return the authorizer, but the service does for a route that uses one.
+  resource:
+    resourceType: AWS::ApiGatewayV2::Route
+    properties: {AuthorizationType: JWT, AuthorizerId: a1b2c3}
+    aws: {AuthorizationType: JWT}
+  outcome: drifted
+  changed: [AuthorizerId]

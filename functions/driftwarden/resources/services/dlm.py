@@ -2,17 +2,28 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import drop_empty_result, tag_list
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import read_only_if
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.watched import WatchedField
 from driftwarden.resources.spec.writes import as_is
+
+
+def _read_default_policy(context: ResourceRead) -> Any:
+    """A template has the kind of resource that a default policy covers, where the response has a flag."""
+    if context.get("main.DefaultPolicy") is not True:
+        return ABSENT
+    return context.get("main.PolicyDetails.ResourceType")
+
 
 LIFECYCLE_POLICY = ResourceType(
     name="AWS::DLM::LifecyclePolicy",
@@ -34,7 +45,7 @@ LIFECYCLE_POLICY = ResourceType(
             evidence="CreateLifecyclePolicy reference: each is a Region to copy to",
         ),
         "DefaultPolicy": Prop(
-            read=read_only_if("DefaultPolicy", True, "PolicyDetails.ResourceType"),
+            read=_read_default_policy,
             unreadable_reason="Cloud Control never returns it, and DLM returns it only for default policies",
             evidence=RECORDED,
         ),

@@ -183,25 +183,3 @@ def stack_expects(*names: str) -> ExpectedProperties:
     `Call.optional` or a child collection instead.
     """
     return ExpectedProperties(names)
-
-
-def read_only_if(
-    discriminator: str, value: str | bool | frozenset[str], field: str, default: Any = ABSENT
-) -> Callable[[ResourceRead], Any]:
-    """Build a reader that returns `field` only if the `discriminator` field is `value`, or is in that set.
-
-    AWS also returns some fields for kinds of resources that do not support them. `field` and
-    `discriminator` are dotted paths in the main response.
-    """
-    if isinstance(value, frozenset):
-        values: frozenset[str | bool] = value
-    else:
-        values = frozenset({value})
-
-    def read(context: ResourceRead) -> Any:
-        applies = context.get(f"main.{discriminator}") in values
-        if not applies:
-            return ABSENT
-        return context.get(f"main.{field}", default)
-
-    return read

@@ -55,7 +55,6 @@ def test_omittable_property_is_compared_when_returned(
         ("AWS::KMS::Key", {"Enabled": True, "EnableKeyRotation": True}),
         ("AWS::SQS::Queue", {"RedrivePolicy": {"maxReceiveCount": 3}}),
         # Cloud Control does not return these, but the service APIs do.
-        ("AWS::ApiGatewayV2::Route", {"AuthorizerId": "a1b2c3"}),
         ("AWS::Cognito::UserPool", {"EnabledMfas": ["SOFTWARE_TOKEN_MFA"]}),
         ("AWS::ECS::Cluster", {"ServiceConnectDefaults": {"Namespace": "shop"}}),
     ],

@@ -25,14 +25,15 @@ from driftwarden.resources.spec.citations import (
     UNDOCUMENTED,
 )
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
+from driftwarden.resources.spec.converters import to_camel_case
 from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import API_ONLY_FIELD, Prop
-from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import mapping_or_empty
 from driftwarden.resources.spec.types import ResourceType
+from driftwarden.resources.spec.variants import KindProperty
 from driftwarden.resources.spec.warnings import RevertWarning, becomes
-from driftwarden.resources.spec.writes import as_is
 
 _WITH_AUTHORIZER: Final = frozenset({"CUSTOM", "COGNITO_USER_POOLS"})
 
@@ -108,6 +109,8 @@ _ADD_PARAMETERS = replace(_METHOD, finalize_request=partial(_select_operations, 
 _REMOVE_PARAMETERS = replace(_METHOD, finalize_request=partial(_select_operations, removals=True))
 _INTEGRATION = shared.build_patch_write("UpdateIntegration", _ID_PARAMS)
 
+_AUTHORIZATION = KindProperty("AuthorizationType", (*_WITH_AUTHORIZER, "AWS_IAM", "NONE"), to_camel_case)
+
 METHOD = ResourceType(
     name="AWS::ApiGateway::Method",
     reader_id="{props.RestApiId}|{props.ResourceId}|{props.HttpMethod}",
@@ -124,7 +127,7 @@ METHOD = ResourceType(
         "RequestParameters",
         "RequestValidatorId",
     ),
-    read_formats={"Integration": 1},
+    read_formats={"AuthorizerId": 1, "Integration": 1},
     properties={
         "ApiKeyRequired": Prop(
             write=_METHOD,
@@ -151,11 +154,12 @@ METHOD = ResourceType(
                 restates=("P-API-AUTH",),
             ),
         ),
-        "AuthorizerId": Prop(
-            # AWS may return a stale id for a method that no longer uses an authorizer.
-            read=read_only_if("authorizationType", _WITH_AUTHORIZER, "authorizerId", ""),
+        # AWS may return a stale id for a method that no longer uses an authorizer.
+        "AuthorizerId": _AUTHORIZATION.build_prop(
+            "AuthorizerId",
+            *_WITH_AUTHORIZER,
+            omitted="",
             write=_AUTHORIZE,
-            serialize=as_is,
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
         ),

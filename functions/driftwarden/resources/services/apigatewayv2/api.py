@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -24,11 +25,12 @@ from driftwarden.resources.spec.converters import tag_list, tag_map
 from driftwarden.resources.spec.dependencies import Dependency
 from driftwarden.resources.spec.iam_actions import LOG_DELIVERY
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.variants import KindProperty
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty
 from driftwarden.resources.spec.writes import CustomWrite, TagWrite, Write, as_is
 
@@ -49,6 +51,16 @@ def _build_tag_write(path: str) -> TagWrite:
 _API = Write("UpdateApi", {"ApiId": "{id}"})
 _API_TAGS = _build_tag_write("/apis/{id}")
 
+
+def _normalize_route_selection(api: Mapping[str, Any]) -> Any:
+    """An HTTP API has only one expression, which AWS documents with braces and returns without them."""
+    if api.get("ProtocolType") == "HTTP":
+        return "$request.method $request.path"
+    return api.get("RouteSelectionExpression")
+
+
+_PROTOCOL = KindProperty("ProtocolType", ("HTTP", "WEBSOCKET"))
+
 API = ParentType(
     name="AWS::ApiGatewayV2::Api",
     deploy_inputs=("FailOnWarnings",),
@@ -57,17 +69,17 @@ API = ParentType(
     calls=(Call("GetApi", {"ApiId": "{id}"}),),
     children=API_CHILDREN,
     expansions=(DEFINITION,),
+    read_formats={"ApiKeySelectionExpression": 1, "CorsConfiguration": 1, "RouteSelectionExpression": 1},
     properties={
-        "ApiKeySelectionExpression": Prop(
-            read=read_only_if("ProtocolType", "WEBSOCKET", "ApiKeySelectionExpression"),
-            write=_API,
-            serialize=as_is,
+        "ApiKeySelectionExpression": _PROTOCOL.build_prop(
+            "ApiKeySelectionExpression", "WEBSOCKET", write=_API
         ),
-        "CorsConfiguration": Prop(
-            read=read_only_if("ProtocolType", "HTTP", "CorsConfiguration", {}),
+        "CorsConfiguration": _PROTOCOL.build_prop(
+            "CorsConfiguration",
+            "HTTP",
+            omitted={},
             write=_API,
             remove=Write("DeleteCorsConfiguration", {"ApiId": "{id}"}),
-            serialize=as_is,
             effect="the web origins that can call the API change",
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
@@ -87,10 +99,12 @@ API = ParentType(
             empty="", initial_value=UNKNOWN, write=_API, unset=ABSENT, evidence="ImportApi reference"
         ),
         "ProtocolType": Prop(),
-        "RouteSelectionExpression": Prop(
-            read=read_only_if("ProtocolType", "WEBSOCKET", "RouteSelectionExpression"),
+        "RouteSelectionExpression": _PROTOCOL.build_prop(
+            "RouteSelectionExpression",
+            "WEBSOCKET",
             write=_API,
-            serialize=as_is,
+            normalize=_normalize_route_selection,
+            evidence=RECORDED,
         ),
         "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
         "Version": Prop(write=_API, unset=""),

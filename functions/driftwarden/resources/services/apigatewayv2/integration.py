@@ -18,13 +18,15 @@ from driftwarden.resources.spec.controllers import ControlledValue, get_setting
 from driftwarden.resources.spec.converters import number, pick
 from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, read_only_if
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
-from driftwarden.resources.spec.writes import Write, as_is
+from driftwarden.resources.spec.variants import KindProperty
+from driftwarden.resources.spec.writes import Write
 
 _WITH_URI: Final = frozenset({"AWS", "AWS_PROXY", "HTTP", "HTTP_PROXY"})
+_TYPE: Final = KindProperty("IntegrationType", (*_WITH_URI, "MOCK"))
 
 
 def _get_initial_timeout(integration: Properties) -> Any:
@@ -110,6 +112,7 @@ INTEGRATION = ResourceType(
     name="AWS::ApiGatewayV2::Integration",
     not_found_codes=shared.NOT_FOUND_CODES,
     calls=(Call("GetIntegration", {"ApiId": shared.API_ID, "IntegrationId": "{id}"}),),
+    read_formats={"IntegrationUri": 1},
     derived_from={"PassthroughBehavior": ("IntegrationType",)},
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
@@ -125,12 +128,11 @@ INTEGRATION = ResourceType(
         ),
         "IntegrationSubtype": Prop(write=_INTEGRATION),
         "IntegrationType": Prop(write=_INTEGRATION),
-        "IntegrationUri": Prop(
-            read=read_only_if("IntegrationType", _WITH_URI, "IntegrationUri", ""),
-            write=_INTEGRATION,
-            serialize=as_is,
+        "IntegrationUri": _TYPE.build_prop("IntegrationUri", *_WITH_URI, omitted="", write=_INTEGRATION),
+        # An HTTP API discards it, and a WebSocket API always returns one.
+        "PassthroughBehavior": Prop(
+            write=_INTEGRATION, may_be_omitted=True, initial_value="WHEN_NO_MATCH", evidence=RECORDED
         ),
-        "PassthroughBehavior": Prop(write=_INTEGRATION),
         "PayloadFormatVersion": Prop(
             empty="", initial_value=UNKNOWN, write=_INTEGRATION, unset=ABSENT, evidence=RECORDED
         ),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed
@@ -17,24 +16,13 @@ from driftwarden.resources.spec.citations import CDKD_READER, ERROR_MESSAGE, LIV
 from driftwarden.resources.spec.dependencies import only_with, required_by
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
+from driftwarden.resources.spec.variants import KindProperty
 from driftwarden.resources.spec.warnings import RevertWarning, becomes, becomes_empty, by_direction
-from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write, as_is
-
-
-def _read_if_authorized(field: str, default: Any) -> Callable[[ResourceRead], Any]:
-    """Build a reader that ignores the stale authorizer fields of a route without authorization."""
-
-    def read(context: ResourceRead) -> Any:
-        kind = context.get("main.AuthorizationType", "NONE")
-        if kind == "NONE":
-            return ABSENT
-        return context.get(f"main.{field}", default)
-
-    return read
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, Write
 
 
 def _add_authorization(update: ResourceUpdate, request: dict[str, Any]) -> dict[str, Any]:
@@ -62,6 +50,9 @@ def _delete_extra_parameters(update: ResourceUpdate) -> None:
 
 
 _WITH_AUTHORIZER: Final = frozenset({"JWT", "CUSTOM"})
+_AUTHORIZED: Final = _WITH_AUTHORIZER | {"AWS_IAM"}
+
+_AUTHORIZATION: Final = KindProperty("AuthorizationType", (*_AUTHORIZED, "NONE"))
 
 _ID_PARAMS: Final = {"ApiId": API_ID, "RouteId": "{id}"}
 _AUTHORIZE = Write("UpdateRoute", _ID_PARAMS, body=RequestBody.CUSTOM, finalize_request=_add_authorization)
@@ -74,6 +65,7 @@ ROUTE = ResourceType(
     reader_id=id_after("/"),
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetRoute", {"ApiId": API_ID, "RouteId": "{id}"}),),
+    read_formats={"AuthorizationScopes": 1, "AuthorizerId": 1},
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
         "ApiKeyRequired": Prop(
@@ -83,7 +75,9 @@ ROUTE = ResourceType(
                 "the route can be called without an API key", becomes(False), restates=("P-API-KEYREQ",)
             ),
         ),
-        "AuthorizationScopes": Prop(read=_read_if_authorized("AuthorizationScopes", []), write=_AUTHORIZE),
+        "AuthorizationScopes": _AUTHORIZATION.build_prop(
+            "AuthorizationScopes", *_AUTHORIZED, omitted=[], write=_AUTHORIZE
+        ),
         "AuthorizationType": Prop(
             empty="NONE",
             initial_value="NONE",
@@ -94,8 +88,10 @@ ROUTE = ResourceType(
                 "the expected values have no authorization type for the route", becomes_empty
             ),
         ),
-        "AuthorizerId": Prop(
-            read=_read_if_authorized("AuthorizerId", ""),
+        "AuthorizerId": _AUTHORIZATION.build_prop(
+            "AuthorizerId",
+            *_AUTHORIZED,
+            omitted="",
             write=_AUTHORIZE,
             never_defaulted=True,
             evidence=SCHEMA_DESCRIPTION,
@@ -131,18 +127,27 @@ ROUTE = ResourceType(
 
 
 _AUTHORIZER = Write("UpdateAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"})
+_AUTHORIZER_TYPE = KindProperty("AuthorizerType", ("JWT", "REQUEST"))
 
 
 def _build_authorizer_prop(authorizer_type: str, name: str, empty: Any = ABSENT, **options: Any) -> Prop:
     """Build a property that only one type of authorizer has. `options` are as in `Prop`."""
-    read = read_only_if("AuthorizerType", authorizer_type, name, empty)
-    return Prop(read=read, write=_AUTHORIZER, serialize=as_is, **options)
+    return _AUTHORIZER_TYPE.build_prop(name, authorizer_type, omitted=empty, write=_AUTHORIZER, **options)
 
 
 AUTHORIZER = ResourceType(
     name="AWS::ApiGatewayV2::Authorizer",
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetAuthorizer", {"ApiId": API_ID, "AuthorizerId": "{id}"}),),
+    read_formats={
+        "AuthorizerCredentialsArn": 1,
+        "AuthorizerPayloadFormatVersion": 1,
+        "AuthorizerResultTtlInSeconds": 1,
+        "AuthorizerUri": 1,
+        "EnableSimpleResponses": 1,
+        "IdentityValidationExpression": 1,
+        "JwtConfiguration": 1,
+    },
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
         "AuthorizerCredentialsArn": _build_authorizer_prop("REQUEST", "AuthorizerCredentialsArn"),

@@ -15,7 +15,7 @@ from driftwarden.resources.spec.converters import drop_empty_result, map_items, 
 from driftwarden.resources.spec.follow_ups import FollowUp, find_referrers
 from driftwarden.resources.spec.pending import PendingValues, list_modified_fields
 from driftwarden.resources.spec.prop import Prop, build_default_group
-from driftwarden.resources.spec.protocols import ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import get_list
 from driftwarden.resources.spec.siblings import SiblingLookup
@@ -114,6 +114,7 @@ CACHE_CLUSTER = ResourceType(
         }
     ),
     deploy_inputs=("AZMode", "SnapshotArns", "SnapshotName"),
+    read_formats={"TransitEncryptionEnabled": 1},
     follow_up=REBOOT,
     restore="elasticache:CreateCacheCluster, if a snapshot exists",
     not_found_codes=_CLUSTER_NOT_FOUND,
@@ -207,7 +208,7 @@ CACHE_CLUSTER = ResourceType(
         ),
         "SnapshotWindow": Prop(write=_MODIFY),
         "Tags": Prop(tag_list, response_path="tags", write=_TAG_WRITES),
-        "TransitEncryptionEnabled": Prop(read=read_only_if("Engine", "redis", "TransitEncryptionEnabled")),
+        "TransitEncryptionEnabled": Prop(),
         "VpcSecurityGroupIds": Prop(
             pluck("SecurityGroupId"),
             response_path="SecurityGroups",

@@ -20,14 +20,15 @@ from driftwarden.resources.spec.citations import RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.converters import flag, json_document, non_empty, number, pick, tag_list
 from driftwarden.resources.spec.identity import id_after
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, read_only_if
+from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.siblings import MatchByKey, SiblingLookup, list_or_empty
 from driftwarden.resources.spec.sorting import sort_by
 from driftwarden.resources.spec.tagging_api import build_tag_batch, build_tags_call
+from driftwarden.resources.spec.variants import KindProperty
 from driftwarden.resources.spec.warnings import RevertWarning, becomes_empty, decreases, sets_another_value
 from driftwarden.resources.spec.watched import WatchedField
-from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write, as_is
+from driftwarden.resources.spec.writes import CustomWrite, RequestBody, TagWrite, Write
 
 NOT_FOUND: Final = ("NotFound", "NotFoundException")
 
@@ -126,6 +127,8 @@ def _find_sibling_subscriptions(record: ResourceState, stack: SiblingLookup) -> 
             yield {"Protocol": "https", "Endpoint": CHATBOT_ENDPOINT}
 
 
+_FIFO = KindProperty("FifoTopic", ("false", "true"))
+
 TOPIC = ParentType(
     name="AWS::SNS::Topic",
     attributes={"TopicName": id_after(":")},
@@ -170,11 +173,8 @@ TOPIC = ParentType(
         ),
         "DeliveryStatusLogging": Prop(read=_read_delivery_status_logging, write=_DELIVERY_LOGGING),
         "DisplayName": Prop(empty="", never_defaulted=True, write=_TOPIC_ATTRIBUTES, evidence=RECORDED),
-        "FifoThroughputScope": Prop(
-            read=read_only_if("FifoTopic", "true", "FifoThroughputScope", ""),
-            write=_TOPIC_ATTRIBUTES,
-            serialize=as_is,
-            unset="Topic",
+        "FifoThroughputScope": _FIFO.build_prop(
+            "FifoThroughputScope", "true", omitted="", write=_TOPIC_ATTRIBUTES, unset="Topic"
         ),
         "FifoTopic": Prop(flag),
         "KmsMasterKeyId": Prop(

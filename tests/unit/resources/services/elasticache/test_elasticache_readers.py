@@ -45,14 +45,22 @@ def test_nested_fields_become_properties(cluster: Any, read: ResourceReader) -> 
     )
 
 
-def test_inactive_topic_and_memcached_encryption_are_omitted(cluster: Any, read: ResourceReader) -> None:
+def test_inactive_topic_is_omitted_and_memcached_encryption_is_read(
+    cluster: Any, read: ResourceReader
+) -> None:
     get_description(cluster).update(
         Engine="memcached",
         NotificationConfiguration={"TopicArn": "arn:topic", "TopicStatus": "inactive"},
         TransitEncryptionEnabled=True,
     )
     assert read("AWS::ElastiCache::CacheCluster", "c") == LiveResource(
-        {"ClusterName": "c", "Engine": "memcached", "VpcSecurityGroupIds": [], "Tags": []}
+        {
+            "ClusterName": "c",
+            "Engine": "memcached",
+            "TransitEncryptionEnabled": True,
+            "VpcSecurityGroupIds": [],
+            "Tags": [],
+        }
     )
 
 
