@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+from driftwarden.compare.differ.repeats import drop_repeats
 from driftwarden.compare.differ.undeclared import UndeclaredFinder
 from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.answer import NO
@@ -31,7 +32,10 @@ def split_difference(differ: ResourceDiffer, live: Properties, whole: Difference
         if entries:
             return [replace(whole, path=path, live=item, parent=whole) for path, item in entries.items()]
 
-    expected_by_key = index_elements(prop, whole.expected)
+    expected = whole.expected
+    if isinstance(expected, list):
+        expected = drop_repeats(prop, expected, list_or_empty(whole.live), differ.matches_template)
+    expected_by_key = index_elements(prop, expected)
     live_by_key = index_elements(prop, whole.live)
     if expected_by_key is None or live_by_key is None or is_reordered(prop, expected_by_key, live_by_key):
         return [whole]

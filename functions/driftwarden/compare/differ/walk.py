@@ -33,6 +33,7 @@ from driftwarden.compare.differ.objects import (
     replace_deprecated_fields,
     selects_other_variant,
 )
+from driftwarden.compare.differ.repeats import drop_repeats
 from driftwarden.compare.differ.sibling_values import remove_sibling_values
 from driftwarden.compare.differ.stored_forms import (
     is_normalized_by_service,
@@ -286,6 +287,8 @@ class ResourceDiffer:
     @discard_decisions_if_false
     def _are_lists_equivalent(self, prop: PropertyContext, expected: list[Any], actual: list[Any]) -> bool:
         """Compare two lists as they are, and then without the elements that AWS or other resources added."""
+        if not self.baseline_read_from_aws:
+            expected = drop_repeats(prop, expected, actual, self.matches_template)
         record_equal_elements(prop.path, expected, actual)
         compare_elements = self._build_element_comparator(prop, expected)
         lists = _ListComparator(
