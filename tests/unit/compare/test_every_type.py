@@ -39,10 +39,12 @@ def test_an_edit_of_a_declared_value_is_reported(service: str) -> None:
         record = ResourceState(logical_id="R", resource_type=name, physical_id="r", properties=properties)
         context = ComparisonContext(region="eu-west-1", account_id="111122223333", siblings={"R": record})
         # DynamoDB raises warm throughput itself, and IAM clears the flag when the user signs in.
+        # CodeDeploy returns its latest release as `Deployment`.
         paths = [
             path
             for path in iter_leaf_paths(properties)
             if {"WarmThroughput", "PasswordResetRequired"}.isdisjoint(path)
+            and (service, path[0]) != ("CodeDeploy", "Deployment")
         ]
         for path in rng.sample(paths, min(8, len(paths))):
             result = compare(record, properties, apply_edit(properties, path), context)

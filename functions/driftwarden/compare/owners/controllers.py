@@ -62,6 +62,9 @@ def apply_controllers(
             template = updated
         else:
             baseline = updated
+        if schema_path[0] in template and schema_path[0] not in updated:
+            # Otherwise the declared value would take the place of the captured one that was removed.
+            template = {name: item for name, item in template.items() if name != schema_path[0]}
 
     if template is not record.properties:
         record = replace(record, properties=template)

@@ -213,9 +213,14 @@ class PropertyContext:
         return is_within(self.schema_path, self.rules.schema.read_only)
 
     @cached_property
+    def is_deploy_input(self) -> bool:
+        """Whether this property or an ancestor only controls a deploy, so that it is no setting."""
+        return is_within(self.schema_path, self.rules.deploy_inputs)
+
+    @cached_property
     def is_written_by_aws(self) -> bool:
         """Whether AWS sets this value itself, as it does `Arn` or `LastModifiedTime`."""
-        if self.read_only:
+        if self.read_only or self.is_deploy_input:
             return True
         if (
             self.schema_path in self.rules.service_written

@@ -11,27 +11,29 @@ from functools import partial
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, ResourceState
-from driftwarden.resources.spec.controllers import ControlledValue, accept_if
+from driftwarden.resources.spec.controllers import ControlledValue, Controller, accept_if
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.siblings import list_or_empty
 
-_CLUSTER_SETTINGS: Final = {
-    "AllocatedStorage": "AllocatedStorage",
-    "BackupRetentionPeriod": "BackupRetentionPeriod",
-    "DatabaseInsightsMode": "DatabaseInsightsMode",
-    "DeletionProtection": "DeletionProtection",
-    "EnableCloudwatchLogsExports": "EnableCloudwatchLogsExports",
-    "EnableIAMDatabaseAuthentication": "EnableIAMDatabaseAuthentication",
-    "EngineLifecycleSupport": "EngineLifecycleSupport",
-    "ManageMasterUserPassword": "ManageMasterUserPassword",
-    "MasterUserSecret": "MasterUserSecret",
-    "NetworkType": "NetworkType",
-    "Port": "Port",
-    "PreferredBackupWindow": "PreferredBackupWindow",
-    "StorageType": "StorageType",
-    "VPCSecurityGroups": "VpcSecurityGroupIds",
-}
-"""Instance properties that a member can change only through its cluster, with their names on the cluster."""
+_CLUSTER_SETTINGS: Final = (
+    "AllocatedStorage",
+    "BackupRetentionPeriod",
+    "DatabaseInsightsMode",
+    "DeletionProtection",
+    "Domain",
+    "DomainFqdn",
+    "DomainIAMRoleName",
+    "EnableCloudwatchLogsExports",
+    "EnableIAMDatabaseAuthentication",
+    "EngineLifecycleSupport",
+    "ManageMasterUserPassword",
+    "MasterUserSecret",
+    "NetworkType",
+    "Port",
+    "PreferredBackupWindow",
+    "StorageType",
+    "VPCSecurityGroups",
+)
+"""Instance properties that a member can change only through its cluster."""
 _OVERRIDABLE_SETTINGS: Final = {
     "AutoMinorVersionUpgrade": "AutoMinorVersionUpgrade",
     "EnablePerformanceInsights": "PerformanceInsightsEnabled",
@@ -40,20 +42,23 @@ _OVERRIDABLE_SETTINGS: Final = {
     "PerformanceInsightsKMSKeyId": "PerformanceInsightsKmsKeyId",
     "PerformanceInsightsRetentionPeriod": "PerformanceInsightsRetentionPeriod",
 }
-"""Instance properties that a member inherits, but that can also be edited on the instance."""
+"""Instance properties that a member inherits, but that can also be edited on it, with the cluster's names."""
 
 
 def inherit_from_cluster(properties: Mapping[str, Prop]) -> dict[str, Prop]:
     """Add controller rules to the instance properties that a cluster member inherits."""
+    controllers: dict[str, Controller] = dict.fromkeys(_CLUSTER_SETTINGS, _follow_cluster)
+    for name, cluster_name in _OVERRIDABLE_SETTINGS.items():
+        controllers[name] = accept_if(partial(_is_inherited, cluster_name))
+
     result = dict(properties)
-    for name, prop in properties.items():
-        if name in _CLUSTER_SETTINGS or name in _OVERRIDABLE_SETTINGS:
-            result[name] = replace(
-                prop,
-                controlled_by=accept_if(partial(_is_inherited, name)),
-                survives_deploy=True,
-                evidence=prop.evidence or "ModifyDBInstance reference",
-            )
+    for name in controllers.keys() & properties.keys():
+        result[name] = replace(
+            properties[name],
+            controlled_by=controllers[name],
+            survives_deploy=True,
+            evidence=properties[name].evidence or "ModifyDBInstance reference",
+        )
     return result
 
 
@@ -62,30 +67,33 @@ def is_undeclared_on_member(value: ControlledValue) -> bool:
     return value.declared is ABSENT and "DBClusterIdentifier" in value.record.properties
 
 
-def _is_inherited(name: str, value: ControlledValue) -> bool:
-    """Return whether the cluster explains a member's undeclared value.
+def is_left_to_cluster(value: ControlledValue) -> bool:
+    """Return whether a setting that only a cluster can change is not compared on this instance.
 
-    If the stack's cluster declares a scalar or a list, the live value must equal it. Otherwise, any value of
-    a cluster-only setting is accepted, and no value of an overridable one is.
+    A value that the member declares is still compared if its stack lacks the cluster, which may be unwatched.
     """
-    if not is_undeclared_on_member(value):
+    return is_undeclared_on_member(value) or _find_cluster(value) is not None
+
+
+def _follow_cluster(value: ControlledValue) -> Any:
+    """Expect whatever the member repeats, even no value. An edit is reported on the cluster."""
+    if is_left_to_cluster(value):
+        return value.actual
+    return value.expected
+
+
+def _is_inherited(cluster_name: str, value: ControlledValue) -> bool:
+    """Return whether a member's undeclared value is the one that the stack's cluster declares."""
+    cluster = _find_cluster(value)
+    if cluster is None or cluster_name not in cluster.properties or not is_undeclared_on_member(value):
         return False
-    setting = _get_cluster_setting(value, (_CLUSTER_SETTINGS | _OVERRIDABLE_SETTINGS)[name])
-    if setting is ABSENT or isinstance(setting, Mapping):
-        return name in _CLUSTER_SETTINGS  # An edit is reported on the cluster.
-    return _to_lowercase_set(setting) == _to_lowercase_set(value.actual)
+    return str(cluster.properties[cluster_name]).lower() == str(value.actual).lower()
 
 
-def _to_lowercase_set(setting: Any) -> set[str]:
-    items = list_or_empty(setting) or [setting]
-    return {str(item).lower() for item in items}
-
-
-def _get_cluster_setting(value: ControlledValue, name: str) -> Any:
-    for cluster in value.stack.find_by_type(value.record.resource_type.replace("DBInstance", "DBCluster")):
-        if refers_to_cluster(value.record.properties.get("DBClusterIdentifier"), cluster):
-            return cluster.properties.get(name, ABSENT)
-    return ABSENT
+def _find_cluster(value: ControlledValue) -> ResourceState | None:
+    name = value.record.properties.get("DBClusterIdentifier")
+    clusters = value.stack.find_by_type(value.record.resource_type.replace("DBInstance", "DBCluster"))
+    return next((cluster for cluster in clusters if name and refers_to_cluster(name, cluster)), None)
 
 
 def refers_to_cluster(name_or_arn: Any, cluster: ResourceState) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.cluster_members import (
+    is_left_to_cluster,
     is_undeclared_on_member,
     refers_to_cluster,
 )
@@ -18,7 +19,7 @@ from driftwarden.resources.spec.versions import is_automatic_upgrade
 
 def is_instance_upgrade(value: ControlledValue) -> bool:
     """Match an automatic engine upgrade, or the version that an instance inherits from its cluster."""
-    return is_undeclared_on_member(value) or is_automatic_upgrade(value)
+    return is_left_to_cluster(value) or is_automatic_upgrade(value)
 
 
 def is_cluster_upgrade(value: ControlledValue) -> bool:
