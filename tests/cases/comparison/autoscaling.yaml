@@ -223,3 +223,13 @@
         attributes: {}
   outcome: clean
   undeclared: [LifecycleHookSpecificationList]
+
+- name: placement-group-added
+  why: A group starts in no placement group.
+  source: wire/autoscaling/update-group-placement-group-name-length-255-256.json
+  resource:
+    resourceType: AWS::AutoScaling::AutoScalingGroup
+    properties: {MaxSize: "1"}
+    aws: {MaxSize: "1", PlacementGroup: rack}
+  outcome: clean
+  undeclared: [PlacementGroup]

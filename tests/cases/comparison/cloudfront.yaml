@@ -107,3 +107,11 @@
             Members: {Quantity: 2, Items: [{OriginId: sorry-page}, {OriginId: o}]}
   outcome: drifted
   changed: [DistributionConfig]
+
+- name: origin-protocols-filled-in
+  why: CloudFront fills in three protocols if a request has none.
+  resource:
+    resourceType: AWS::CloudFront::Distribution
+    properties: {DistributionConfig: {Origins: [{Id: a, CustomOriginConfig: {OriginProtocolPolicy: https-only}}]}}
+    aws: {DistributionConfig: {Origins: [{Id: a, CustomOriginConfig: {OriginProtocolPolicy: https-only, OriginSSLProtocols: [TLSv1, TLSv1.1, TLSv1.2]}}]}}
+  outcome: clean

@@ -123,3 +123,13 @@
           metadata_location: s3://shop-lake/sales/metadata/00412-c.metadata.json
           previous_metadata_location: s3://shop-lake/sales/metadata/00411-b.metadata.json
   outcome: clean
+
+- name: database-description-added
+  why: Glue writes no description.
+  source: wire/glue/database-rename-onto-existing-name.json
+  resource:
+    resourceType: AWS::Glue::Database
+    properties: {DatabaseInput: {Name: sales}}
+    aws: {DatabaseInput: {Name: sales, Description: mine}}
+  outcome: clean
+  undeclared: [DatabaseInput]

@@ -172,3 +172,12 @@
       Tags: [{Key: team, Value: net}]
   outcome: drifted
   changed: [Tags]
+
+- name: source-of-a-direct-put-stream
+  why: Firehose discards the source of a stream that takes direct puts.
+  source: wire/firehose/kfi-traj-directput-silently-drops-kinesis-source.json
+  resource:
+    resourceType: AWS::KinesisFirehose::DeliveryStream
+    properties: {DeliveryStreamType: DirectPut, KinesisStreamSourceConfiguration: {KinesisStreamARN: "arn:aws:kinesis:eu-west-1:111122223333:stream/a"}}
+    aws: {DeliveryStreamType: DirectPut}
+  outcome: clean

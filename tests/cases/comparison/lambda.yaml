@@ -420,3 +420,12 @@
       Principal: '*'
   outcome: drifted
   changed: [OrganizationId]
+
+- name: tenant-isolation-logs-json
+  why: A function with tenant isolation starts with JSON logs.
+  source: wire/lambda/esm-sqs-to-tenant-isolated-function.json
+  resource:
+    resourceType: AWS::Lambda::Function
+    properties: {TenancyConfig: {TenantIsolationMode: PER_TENANT}}
+    aws: {TenancyConfig: {TenantIsolationMode: PER_TENANT}, LoggingConfig: {LogFormat: JSON}}
+  outcome: clean

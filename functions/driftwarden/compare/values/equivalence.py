@@ -50,6 +50,7 @@ _NON_ASCII = re.compile(r"[^\x00-\x7f]+")
 
 _SERVICE_NORMALIZERS: Mapping[ComparisonKind, Callable[[str], str]] = {
     ComparisonKind.CASELESS: str.lower,
+    ComparisonKind.ENUM: lambda value: value.lower().replace("_", "-"),
     ComparisonKind.DNS_NAME: text.normalize_dns_name,
     ComparisonKind.UNITS: text.normalize_task_size,
     ComparisonKind.ASSIGNMENTS: text.sort_assignments,

@@ -46,6 +46,7 @@ CERTIFICATE = ResourceType(
         "CertificateTransparencyLoggingPreference": Prop(
             response_path="Options.CertificateTransparencyLoggingPreference",
             initial_value="ENABLED",
+            inherited_from=("CertificateUsage", "RootHierarchyType"),
             evidence=RECORDED,
         ),
         "DomainName": Prop(),
@@ -61,7 +62,7 @@ CERTIFICATE = ResourceType(
             evidence="DomainValidationOption reference: it is the domain of validation emails",
         ),
         "Id": Prop(unreadable_reason="it is an alias of the ARN that identifies the certificate"),
-        "KeyAlgorithm": Prop(),
+        "KeyAlgorithm": Prop(kind=ComparisonKind.ENUM, evidence=RECORDED),
         "SubjectAlternativeNames": Prop(
             kind=ComparisonKind.AT_LEAST,
             evidence="CertificateDetail reference: includes the primary domain name",

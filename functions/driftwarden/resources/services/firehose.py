@@ -265,7 +265,10 @@ DELIVERY_STREAM = ResourceType(
         f"HttpEndpoint{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         f"Iceberg{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "KinesisStreamSourceConfiguration": Prop(
-            pick("KinesisStreamARN", "RoleARN"), response_path="Source.KinesisStreamSourceDescription"
+            pick("KinesisStreamARN", "RoleARN"),
+            response_path="Source.KinesisStreamSourceDescription",
+            ignored_if=lambda stream: stream.get("DeliveryStreamType", "DirectPut") == "DirectPut",
+            evidence=RECORDED,
         ),
         "RedshiftDestinationConfiguration": Prop(read=_build_destination_reader("Redshift")),
         f"Redshift{_PARAMETERS}": _PROCESSOR_PARAMETERS,

@@ -7,10 +7,12 @@ from dataclasses import replace
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.converters import ConvertFunction, non_empty, pick, pluck, tag_list
 from driftwarden.resources.spec.prop import ASSUMED_SET, TERRAFORM_SET, Prop
 from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate, stack_expects
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import SEARCH_PAGE, ResourceType
 from driftwarden.resources.spec.warnings import (
     RevertWarning,
@@ -175,6 +177,12 @@ _ALIASES = ListWrite(
 )
 _TAGS = TagWrite("TagResource", "UntagResource", {"ResourceARN": "{main.ResourceARN}"})
 
+
+def _declares_no_backups(file_system: Mapping[str, Any]) -> bool:
+    """FSx omits a retention of 0 days. That is no `default`, because an undeclared one is longer."""
+    return any(str(get_path(block, "AutomaticBackupRetentionDays")) == "0" for block in file_system.values())
+
+
 _FAILOVER_WARNING: Final = "the file servers are replaced, which interrupts clients"
 _SCHEDULE: Final = (
     "AutomaticBackupRetentionDays",
@@ -184,6 +192,8 @@ _SCHEDULE: Final = (
 _SPECIAL_FIELDS: Final[Mapping[str, Prop]] = {
     "AutomaticBackupRetentionDays": Prop(
         write=_SETTINGS,
+        ignored_if=_declares_no_backups,
+        evidence=RECORDED,
         warn=RevertWarning(
             "older automated backups are deleted", decreases, loses_data=True, restates=("D-RETENTION",)
         ),

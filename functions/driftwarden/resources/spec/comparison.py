@@ -15,6 +15,7 @@ class ComparisonKind(Enum):
     AT_LEAST = "an unordered list that may contain undeclared elements"
     ATTRIBUTES = "Key/Value attributes, of which the service supplies the undeclared ones"
     CASELESS = "a case-insensitive string"
+    ENUM = "an enum value, in either case and with hyphens or underscores"
     DNS_NAME = "a DNS name"
     VERSION = "a version that may be declared by its prefix"
     PROTOCOL = "an IP protocol by name or number"

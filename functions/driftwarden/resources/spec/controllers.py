@@ -81,6 +81,19 @@ def is_undeclared(value: ControlledValue) -> bool:
     return value.declared is ABSENT
 
 
+def accept_copy_of(path: str) -> Controller:
+    """Build a rule for an undeclared field in which AWS repeats the declared value at a dotted path.
+
+    An edit changes both, and is reported at that path.
+    """
+
+    def is_copy(value: ControlledValue) -> bool:
+        is_declared_there = get_path(value.record.properties, path) is not ABSENT
+        return is_declared_there and value.declared is ABSENT and value.actual == get_path(value.live, path)
+
+    return accept_if(is_copy)
+
+
 def accept_new_default(old: Any, new: Any) -> Controller:
     """Build a rule for a default that AWS changed on existing resources. It skips declared values."""
     return accept_if(lambda value: value.declared is ABSENT and (value.expected, value.actual) == (old, new))

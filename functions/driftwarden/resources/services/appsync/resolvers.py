@@ -8,6 +8,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.services.appsync.api import NOT_FOUND_CODES
+from driftwarden.resources.spec.citations import RECORDED
 from driftwarden.resources.spec.converters import (
     capitalize_keys,
     convert_fields,
@@ -17,6 +18,7 @@ from driftwarden.resources.spec.expansion import expand_s3_object
 from driftwarden.resources.spec.prop import Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
+from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
 from driftwarden.resources.spec.update_handler import UpdateHandler
 
@@ -25,6 +27,12 @@ def _convert_dynamodb_config(config: Mapping[str, Any]) -> Any:
     """Convert the configuration, with TTLs as strings as in CloudFormation."""
     times = convert_fields(BaseTableTTL=str, DeltaSyncTableTTL=str)
     return convert_fields(DeltaSyncConfig=times)(capitalize_keys()(config))
+
+
+def _needs_no_role(source: Mapping[str, Any]) -> bool:
+    """AppSync discards the role of a source that sends no signed request. The CDK declares one for HTTP."""
+    is_signed = get_path(source, "HttpConfig.AuthorizationConfig") is not ABSENT
+    return source.get("Type") in ("HTTP", "NONE") and not is_signed
 
 
 DATA_SOURCE = ResourceType(
@@ -41,12 +49,13 @@ DATA_SOURCE = ResourceType(
         "ElasticsearchConfig": Prop(non_empty(capitalize_keys())),
         "EventBridgeConfig": Prop(non_empty(capitalize_keys())),
         "HttpConfig": Prop(non_empty(capitalize_keys())),
+        "HttpConfig.AuthorizationConfig": Prop(never_defaulted=True, evidence=RECORDED),
         "LambdaConfig": Prop(non_empty(capitalize_keys())),
         "MetricsConfig": Prop(),
         "Name": Prop(),
         "OpenSearchServiceConfig": Prop(non_empty(capitalize_keys())),
         "RelationalDatabaseConfig": Prop(non_empty(capitalize_keys())),
-        "ServiceRoleArn": Prop(non_empty()),
+        "ServiceRoleArn": Prop(non_empty(), ignored_if=_needs_no_role, evidence=RECORDED),
         "Type": Prop(),
     },
     writes=(CLOUD_CONTROL_WRITE,),
@@ -125,7 +134,7 @@ RESOLVER = ResourceType(
         "DataSourceName": Prop(read=_read_data_source_name),
         "FieldName": Prop(),
         "Kind": Prop(),
-        "MaxBatchSize": Prop(),
+        "MaxBatchSize": Prop(initial_value=0, evidence=RECORDED),
         "MetricsConfig": Prop(),
         "PipelineConfig": Prop(read=_read_pipeline),
         "RequestMappingTemplate": Prop(read=_read_request_template),

@@ -252,6 +252,10 @@ DISTRIBUTION = ResourceType(
         "DistributionConfig.Origins.*.CustomOriginConfig.OriginReadTimeout": Prop(
             initial_value=30, evidence="CustomOriginConfig reference"
         ),
+        # CloudFront fills these in if a request has none. The schema's default is CloudFormation's own.
+        "DistributionConfig.Origins.*.CustomOriginConfig.OriginSSLProtocols": Prop(
+            earlier_defaults=(["TLSv1", "TLSv1.1", "TLSv1.2"],), evidence=RECORDED
+        ),
         "DistributionConfig.Origins.*.OriginCustomHeaders": replace(
             TERRAFORM_SET,
             warn=RevertWarning(

@@ -14,6 +14,7 @@ from driftwarden.resources.spec.attached_values import attached_by, build_web_ac
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.citations import LIVE_DEFAULT, RECORDED
 from driftwarden.resources.spec.comparison import ComparisonKind
+from driftwarden.resources.spec.controllers import accept_copy_of
 from driftwarden.resources.spec.converters import non_empty, tag_map
 from driftwarden.resources.spec.iam_actions import KEY_GRANT, KEY_USE
 from driftwarden.resources.spec.prop import Prop
@@ -59,6 +60,11 @@ def _find_cognito_attributes(record: ResourceState, stack: SiblingLookup) -> Ite
 def _watch_domain(path: str) -> WatchedField:
     owned_by = attached_by("AWS::Cognito::UserPoolDomain", "UserPoolId", "Domain")
     return WatchedField(path, empty="", owned_by=owned_by, set_by=("CreateUserPoolDomain",))
+
+
+def _build_copy(path: str, **options: Any) -> Prop:
+    """Declare a message that Cognito also returns at another path. `options` are as in `Prop`."""
+    return Prop(controlled_by=accept_copy_of(path), survives_deploy=True, evidence=RECORDED, **options)
 
 
 def _is_registration_off(settings: Any) -> bool:
@@ -131,8 +137,12 @@ USER_POOL = ParentType(
         ),
         "EmailConfiguration.EmailSendingAccount": Prop(initial_value="COGNITO_DEFAULT", evidence=RECORDED),
         "EmailConfiguration.ReplyToEmailAddress": Prop(never_defaulted=True, evidence=RECORDED),
-        "EmailVerificationMessage": Prop(empty="", write=UPDATE_POOL),
-        "EmailVerificationSubject": Prop(empty="", write=UPDATE_POOL),
+        "EmailVerificationMessage": _build_copy(
+            "VerificationMessageTemplate.EmailMessage", empty="", write=UPDATE_POOL
+        ),
+        "EmailVerificationSubject": _build_copy(
+            "VerificationMessageTemplate.EmailSubject", empty="", write=UPDATE_POOL
+        ),
         "EnabledMfas": Prop(_list_enabled_factors, response_path="mfa", write=MFA_WRITES),
         "IssuerConfiguration": Prop(write=UPDATE_POOL, warn="the token issuer changes"),
         "KeyConfiguration": Prop(
@@ -177,7 +187,9 @@ USER_POOL = ParentType(
         "SmsConfiguration": Prop(
             empty={}, write=UPDATE_POOL, effect="the sender of messages to users changes"
         ),
-        "SmsVerificationMessage": Prop(empty="", write=UPDATE_POOL),
+        "SmsVerificationMessage": _build_copy(
+            "VerificationMessageTemplate.SmsMessage", empty="", write=UPDATE_POOL
+        ),
         "UserAttributeUpdateSettings": Prop(empty={}, write=UPDATE_POOL),
         "UserPoolAddOns": Prop(empty={}, write=UPDATE_POOL),
         "UserPoolAddOns.AdvancedSecurityMode": Prop(initial_value="OFF", evidence=RECORDED),
@@ -195,6 +207,9 @@ USER_POOL = ParentType(
         "VerificationMessageTemplate.DefaultEmailOption": Prop(
             initial_value="CONFIRM_WITH_CODE", evidence=LIVE_DEFAULT
         ),
+        "VerificationMessageTemplate.EmailMessage": _build_copy("EmailVerificationMessage"),
+        "VerificationMessageTemplate.EmailSubject": _build_copy("EmailVerificationSubject"),
+        "VerificationMessageTemplate.SmsMessage": _build_copy("SmsVerificationMessage"),
         "WebAuthnFactorConfiguration": Prop(
             response_path="mfa.WebAuthnConfiguration.FactorConfiguration", write=MFA_WRITES
         ),

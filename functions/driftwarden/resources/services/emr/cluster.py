@@ -20,6 +20,7 @@ from driftwarden.resources.services.emr.instances import (
 from driftwarden.resources.spec.citations import (
     BUG_REPORT,
     NOT_IN_RESPONSE,
+    RECORDED,
     SCHEMA_DESCRIPTION,
     TERRAFORM,
     UNDOCUMENTED,
@@ -86,7 +87,7 @@ def _convert_step_properties(fields: Mapping[str, str]) -> list[dict[str, str]]:
     return [{"Key": key, "Value": value} for key, value in sorted(fields.items())]
 
 
-def _build_instance_props(*paths: str) -> dict[str, Prop]:
+def _build_instance_props(path: str) -> dict[str, Prop]:
     """Declare the properties shared by instance groups and fleet instance types."""
     props = {
         "Configurations": Prop(kind=KeyedList(("Classification",)), evidence="Configuration reference"),
@@ -94,7 +95,21 @@ def _build_instance_props(*paths: str) -> dict[str, Prop]:
             default=1, evidence="Terraform's aws_emr_cluster: volumes_per_instance"
         ),
     }
-    return {f"Instances.{path}.{name}": prop for path in paths for name, prop in props.items()}
+    return {f"Instances.{path}.{name}": prop for name, prop in props.items()}
+
+
+def _build_fleet_enums(prefix: str = "") -> dict[str, Prop]:
+    """Declare the fields of a fleet in which EMR returns a value such as `lowest-price` as `LOWEST_PRICE`."""
+    paths = []
+    for block in ("LaunchSpecifications.{}Specification", "ResizeSpecifications.{}ResizeSpecification"):
+        on_demand = block.format("OnDemand")
+        paths += [
+            f"{on_demand}.AllocationStrategy",
+            f"{on_demand}.CapacityReservationOptions.CapacityReservationPreference",
+            f"{on_demand}.CapacityReservationOptions.UsageStrategy",
+            f"{block.format('Spot')}.AllocationStrategy",
+        ]
+    return {f"{prefix}{path}": Prop(kind=ComparisonKind.ENUM, evidence=RECORDED) for path in paths}
 
 
 def _get_managed_scaling_range(record: ResourceState, _: SiblingLookup) -> Iterator[ScalingRange]:
@@ -244,6 +259,7 @@ CLUSTER = ResourceType(
             ),
         ),
         **_build_instance_props("CoreInstanceFleet.InstanceTypeConfigs.*"),
+        **_build_fleet_enums("Instances.CoreInstanceFleet."),
         **{f"Instances.CoreInstanceFleet.{name}": _SCALED for name in _CAPACITIES},
         **_build_instance_props("CoreInstanceGroup"),
         "Instances.CoreInstanceGroup.InstanceCount": replace(
@@ -261,10 +277,13 @@ CLUSTER = ResourceType(
             request_path="KeepJobFlowAliveWhenNoSteps",
             warn=RevertWarning("the cluster terminates, with its data, after its last step", becomes(False)),
         ),
-        **_build_instance_props("MasterInstanceFleet.InstanceTypeConfigs.*", "MasterInstanceGroup"),
+        **_build_instance_props("MasterInstanceFleet.InstanceTypeConfigs.*"),
+        **_build_fleet_enums("Instances.MasterInstanceFleet."),
+        **_build_instance_props("MasterInstanceGroup"),
         "Instances.MasterInstanceGroup.InstanceCount": Prop(refuse="the primary node count is fixed"),
         "Instances.Placement": Prop(if_declared=True),
         **_build_instance_props("TaskInstanceFleets.*.InstanceTypeConfigs.*"),
+        **_build_fleet_enums("Instances.TaskInstanceFleets.*."),
         **{f"Instances.TaskInstanceFleets.*.{name}": _SCALED for name in _CAPACITIES},
         **_build_instance_props("TaskInstanceGroups.*"),
         "Instances.TaskInstanceGroups.*.InstanceCount": _SCALED,
@@ -353,7 +372,11 @@ _SCALED_MEMBER: Final = Prop(autoscaled_by=_find_member_ranges, evidence=BUG_REP
 
 INSTANCE_FLEET_CONFIG = ResourceType(
     name="AWS::EMR::InstanceFleetConfig",
-    properties={"TargetOnDemandCapacity": _SCALED_MEMBER, "TargetSpotCapacity": _SCALED_MEMBER},
+    properties={
+        **_build_fleet_enums(),
+        "TargetOnDemandCapacity": _SCALED_MEMBER,
+        "TargetSpotCapacity": _SCALED_MEMBER,
+    },
 )
 
 INSTANCE_GROUP_CONFIG = ResourceType(

@@ -144,6 +144,7 @@ DATABASE = ResourceType(
             initial_value=UNKNOWN,
             evidence=SCHEMA_DESCRIPTION,
         ),
+        "DatabaseInput.Description": Prop(never_defaulted=True, evidence=RECORDED),
         "DatabaseInput.Name": Prop(kind=ComparisonKind.CASELESS, evidence=SCHEMA_DESCRIPTION),
         "DatabaseName": Prop(response_path="Name"),
     },
