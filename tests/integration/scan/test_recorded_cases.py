@@ -27,7 +27,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.resources.registry import get_declaration, list_types
 from tests.support.cli.runner import invoke_cli, use_fake_credentials
 from tests.support.paths import ROOT, SHARED
-from tests.support.recordings.folders import CORPUS, FROZEN_EMULATOR, GOLDEN, TOOLS
+from tests.support.recordings.folders import AWS_SUITE, CORPUS, FROZEN_EMULATOR, GOLDEN, TOOLS
 from tests.support.sweeps import build_sampled_cases
 
 DRIFTWARDEN = Path(sys.executable).parent / "driftwarden"
@@ -90,7 +90,7 @@ def run_scorer(*command: str | Path) -> list[str]:
         check=False,
         env={**os.environ, "MINISTACK": str(EMULATOR)},
     )
-    assert process.returncode == 0, process.stderr[-2000:]
+    assert process.returncode == 0, process.stderr[-2000:] or process.stdout[:4000]
     print(process.stdout)
     return process.stdout.splitlines()
 
@@ -293,6 +293,16 @@ def test_untouched_readbacks_have_no_undeclared_values() -> None:
 def test_children_that_services_create_are_quiet() -> None:
     cases = CORPUS / "open" / "service-children.jsonl"
     check_all_right(run_scorer(TOOLS / "score_recordings.py", cases))
+
+
+@pytest.mark.release
+@pytest.mark.skipif(not AWS_SUITE, reason="DRIFTWARDEN_TEST_AWS_SUITE does not name AWS's evaluation suite")
+def test_answers_that_aws_recorded_give_no_fault() -> None:
+    """The suite's other files are held back, to measure the readers on answers that did not shape them."""
+    *_, cases, faults, _ = run_scorer(TOOLS / "score_aws_suite.py", AWS_SUITE, "--part", "handed")
+    assert parse_metrics(r"read (\d+)", cases) >= (2000,)
+    for fault in ("unreadable", "false alarm", "missed", "misjudged"):
+        assert parse_metrics(rf"{fault} (\d+)", faults) == (0,)
 
 
 def test_definition_in_s3_is_compared_at_a_first_scan() -> None:
