@@ -42,6 +42,7 @@ DATA_SOURCE = ResourceType(
     id_part_count=2,
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetDataSource", {"apiId": "{id.0}", "name": "{id.1}"}, result_path="dataSource"),),
+    read_formats={"HttpConfig": 1},
     properties={
         "ApiId": Prop(response_path="id.0"),
         "Description": Prop(empty=""),
@@ -127,6 +128,7 @@ RESOLVER = ResourceType(
             result_path="resolver",
         ),
     ),
+    read_formats={"MaxBatchSize": 1},
     properties={
         "ApiId": Prop(response_path="id.0"),
         "CachingConfig": Prop(non_empty(capitalize_keys())),

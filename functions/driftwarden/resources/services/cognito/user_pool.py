@@ -63,7 +63,7 @@ def _watch_domain(path: str) -> WatchedField:
 
 
 def _build_copy(path: str, **options: Any) -> Prop:
-    """Declare a message that Cognito also returns at another path. `options` are as in `Prop`."""
+    """Declare a value that Cognito also returns at another path. `options` are as in `Prop`."""
     return Prop(controlled_by=accept_copy_of(path), survives_deploy=True, evidence=RECORDED, **options)
 
 
@@ -161,6 +161,8 @@ USER_POOL = ParentType(
         "LambdaConfig": Prop(
             empty={}, write=UPDATE_POOL, effect="the Lambda triggers for sign-up and sign-in change"
         ),
+        "LambdaConfig.PreTokenGeneration": _build_copy("LambdaConfig.PreTokenGenerationConfig.LambdaArn"),
+        "LambdaConfig.PreTokenGenerationConfig.LambdaArn": _build_copy("LambdaConfig.PreTokenGeneration"),
         "MfaConfiguration": Prop(
             empty="OFF",
             default="OFF",

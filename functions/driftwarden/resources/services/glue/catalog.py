@@ -119,6 +119,7 @@ def _can_change_columns(crawler: ResourceState, before: Any, after: Any) -> bool
 
 DATABASE = ResourceType(
     name="AWS::Glue::Database",
+    read_formats={"DatabaseInput": 1},
     console_page=SEARCH_PAGE,
     deploy_inputs=("CatalogId",),
     located_by=("CatalogId",),

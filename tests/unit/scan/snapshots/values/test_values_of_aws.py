@@ -163,6 +163,43 @@ def test_message_that_cognito_repeats_counts_once(source, name, field, declares_
 
 
 @each_source
+def test_trigger_that_cognito_repeats_counts_once(source: str) -> None:
+    def with_trigger(name: str) -> Any:
+        arn = f"arn:aws:lambda:us-east-1:111122223333:function:{name}"
+        return {"PreTokenGeneration": arn, "PreTokenGenerationConfig": {"LambdaArn": arn}}
+
+    declared = {"PreTokenGenerationConfig": with_trigger("a")["PreTokenGenerationConfig"]}
+    pool = watch(source, "Cognito::UserPool", {"LambdaConfig": declared}, {"LambdaConfig": with_trigger("a")})
+    assert pool.scan({"LambdaConfig": with_trigger("b")}) == [
+        "LambdaConfig.PreTokenGenerationConfig.LambdaArn"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "declared", "old_edit"),
+    [
+        (
+            "AppSync::DataSource",
+            {},
+            {"HttpConfig": {"AuthorizationConfig": {"AuthorizationType": "AWS_IAM"}}},
+        ),
+        ("AppSync::Resolver", {}, {"MaxBatchSize": 5}),
+        ("ApiGatewayV2::Integration", {}, {"PassthroughBehavior": "NEVER"}),
+        ("AutoScaling::AutoScalingGroup", {}, {"PlacementGroup": "rack"}),
+        ("Glue::Database", {"DatabaseInput": {}}, {"DatabaseInput": {"Description": "mine"}}),
+    ],
+)
+def test_default_that_an_upgrade_learns_reports_no_old_value(kind, declared, old_edit) -> None:
+    resource = watch("cloudformation", kind, declared, declared)
+    deployment = resource.snapshot.deployment.model_copy(
+        update={"read_formats": {}, "undeclared_values": old_edit}
+    )
+    resource.snapshot = resource.snapshot.model_copy(update={"deployment": deployment})
+    assert resource.scan(old_edit) == []
+    assert WatchedResource("cloudformation", make_record(kind, declared), old_edit).scan() != []
+
+
+@each_source
 def test_image_of_a_parameter_is_compared_with_the_first_read(source: str) -> None:
     instance = watch(source, "EC2::Instance", {"ImageId": "resolve:ssm:/golden"}, {"ImageId": "ami-1"})
     assert instance.scan() == []
