@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from driftwarden.core.difference import Difference
-from driftwarden.core.model import ABSENT, Properties
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties
 from driftwarden.core.property_paths import get_value, replace_value
 from driftwarden.properties.rules.elements import get_property, is_list_element, to_plain_text, unwrap_pair
 from driftwarden.resources.registry import get_declaration
@@ -69,6 +69,8 @@ def prepare_change(change: Difference, resource_type: str) -> Difference:
         before = _add_if_present(others, to_plain_text(before))
         after = _add_if_present(others, to_plain_text(after))
         return replace(change, path=path[:-1], expected=before, live=after)
+    if before is UNKNOWN and isinstance(after, list):
+        before = [UNKNOWN]  # The rules for a list are about its elements.
     return replace(change, expected=to_plain_text(before), live=to_plain_text(after))
 
 

@@ -148,3 +148,35 @@ def test_secret_range_of_an_ingress_resource_is_not_reported_on_its_group(source
     assert resource.scan({"SecurityGroupIngress": [office, world]}) == [
         'SecurityGroupIngress."tcp:22:0.0.0.0/0"'
     ]
+
+
+OWN_POLICY = "arn:aws:iam::111122223333:policy/planted-own"
+ADMINISTRATOR = "arn:aws:iam::aws:policy/AdministratorAccess"
+
+
+def watch_secret_list(kind: str, name: str, deployed: list[str], *siblings: Any) -> WatchedResource:
+    """Return a scanned resource whose whole list is one `NoEcho` parameter."""
+    record = make_record(kind, {name: "***"}, no_echo_leaves=((name,),))
+    resource = WatchedResource("cloudformation", record, {name: deployed}, siblings=siblings)
+    assert resource.scan() == []
+    return resource
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "live", "rule"),
+    [
+        ("IAM::Role", "ManagedPolicyArns", [OWN_POLICY, ADMINISTRATOR], "A-ADMIN"),
+        ("CloudWatch::Alarm", "AlarmActions", [], "L-ALARM-OFF"),
+    ],
+)
+def test_secret_list_is_rated_by_its_elements(kind: str, name: str, live: list[str], rule: str) -> None:
+    (finding,) = watch_secret_list(kind, name, [OWN_POLICY]).rate({name: live})
+    assert finding.severity.rule == rule
+    assert "planted" not in repr(finding)
+
+
+def test_policy_that_a_resource_attaches_is_no_edit_of_a_secret_list() -> None:
+    arn = "arn:aws:iam::111122223333:policy/shared"
+    policy = make_record("IAM::ManagedPolicy", {"Roles": ["it"]}, logical_id="Shared", physical_id=arn)
+    role = watch_secret_list("IAM::Role", "ManagedPolicyArns", [OWN_POLICY], policy)
+    assert role.scan({"ManagedPolicyArns": [OWN_POLICY, arn]}) == []
