@@ -262,3 +262,68 @@ def fail_lookups(worker: Worker, monkeypatch: pytest.MonkeyPatch, code: str) -> 
         raise build_client_error(code, "LookupEvents")
 
     monkeypatch.setattr(worker.fleet.cloudtrail, "look_up_events", fail)
+
+
+FOREIGN_ROLE = "arn:aws:iam::999999999999:role/vendor"
+
+
+class RoleWorker(Worker):
+    """The function's role is the `NoEcho` parameter. One of another account is critical."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        super().__init__(monkeypatch)
+        self.account.resources["worker"]["Role"] = f"arn:aws:iam::{ACCOUNT}:role/worker"
+        self.update_role()
+        assert self.run(1, 25) == []
+
+    def update_role(self) -> None:
+        declared = ("AWS::Lambda::Function", "worker", build_variables("first") | {"Role": {"Ref": "Hook"}})
+        self.account.api.deploy("Shop", {"Worker": declared}, parameters={"Hook": "****"})
+
+    def write_role(self, caller: dict[str, Any]) -> None:
+        self.account.resources["worker"]["Role"] = FOREIGN_ROLE
+        request = {"functionName": "worker", "role": FOREIGN_ROLE}
+        record = build_record("lambda", "UpdateFunctionConfiguration20150331v2", request)
+        self.fleet.log_write(record | {"userIdentity": caller})
+
+
+@pytest.mark.parametrize("hours_before_update", [0.1, 0.9])
+def test_critical_value_that_only_the_update_wrote_is_quiet(
+    monkeypatch: pytest.MonkeyPatch, hours_before_update: float
+) -> None:
+    worker = RoleWorker(monkeypatch)
+    worker.fleet.wait(hours_before_update)
+    worker.write_role(CLOUDFORMATION)
+    worker.update_role()
+    assert worker.run(1 - hours_before_update, 1, 25) == []
+
+
+@pytest.mark.parametrize("doubt", ["a person", "a person too", "another time", "no record", "denied"])
+def test_critical_value_without_proof_alerts_at_once(monkeypatch: pytest.MonkeyPatch, doubt: str) -> None:
+    worker = RoleWorker(monkeypatch)
+    worker.fleet.wait(0.1)
+    worker.account.resources["worker"]["Role"] = FOREIGN_ROLE
+    if doubt.startswith("a person"):
+        worker.write_role(INTRUDER)
+    elif doubt == "another time":
+        worker.write_role(CLOUDFORMATION)
+    worker.fleet.wait(0.1)
+    if doubt in ("a person too", "denied"):
+        worker.write_role(CLOUDFORMATION)
+    if doubt == "denied":
+        fail_lookups(worker, monkeypatch, "AccessDenied")
+    worker.update_role()
+    (alert,) = worker.run(0.8)
+    assert "CRITICAL" in alert
+
+
+def test_critical_edit_right_after_an_update_alerts_when_its_record_arrives(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    worker = RoleWorker(monkeypatch)
+    worker.fleet.wait(0.9)
+    worker.write_role(CLOUDFORMATION)
+    worker.update_role()
+    worker.write_role(INTRUDER)
+    (alert,) = worker.run(0.1, 0.3)
+    assert "mallory" in alert

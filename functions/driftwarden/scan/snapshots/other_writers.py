@@ -31,7 +31,7 @@ from driftwarden.findings.model.author import AuthorQuery
 from driftwarden.resources.spec.identity import classify_id
 from driftwarden.scan.snapshots.storage.document import SideEffects, StackOperation, UndecidedChange
 
-_CLOCK_TOLERANCE: Final = timedelta(seconds=30)
+CLOCK_TOLERANCE: Final = timedelta(seconds=30)
 _ANY_VALUE: Final = AuthorQuery(seen_at=EPOCH)
 _IDENTIFIER_FIELD: Final = re.compile(
     r"(?i)(?!account|request)\w*(name|id|identifier|arn|url|resource|cluster)s?"
@@ -86,7 +86,7 @@ class WriterSearch:
         Raises:
             EventHistoryError: As for `has_other_writer`.
         """
-        window = (shift_timestamp(change.since, -_CLOCK_TOLERANCE), shift_timestamp(change.seen_at))
+        window = (shift_timestamp(change.since, -CLOCK_TOLERANCE), shift_timestamp(change.seen_at))
         writes = []
         for trail_record in self._list_writes(resource.resource_type, window):
             effect = find_effect(ResourceCall(trail_record, resource), path[:1], _ANY_VALUE)
@@ -109,7 +109,7 @@ class WriterSearch:
         if self._state.ref.source != SourceKind.CDKD:
             return is_by_cloudformation
         saved_at = self._state.origin.last_modified
-        if saved_at and str(trail_record.get("eventTime")) > shift_timestamp(saved_at, _CLOCK_TOLERANCE):
+        if saved_at and str(trail_record.get("eventTime")) > shift_timestamp(saved_at, CLOCK_TOLERANCE):
             return False
         # The handlers of Cloud Control, which cdkd uses for some types, run in CloudFormation.
         return is_by_cloudformation or "aws-sdk-js" in get_field(trail_record, "userAgent")
@@ -177,8 +177,8 @@ def _sets_any(trail_record: TrailRecord, resource: ResourceState, changes: Seque
 
 
 def _get_window(operation: StackOperation) -> Window:
-    start = shift_timestamp(operation.start, -_CLOCK_TOLERANCE)
-    return start, shift_timestamp(operation.end, _CLOCK_TOLERANCE)
+    start = shift_timestamp(operation.start, -CLOCK_TOLERANCE)
+    return start, shift_timestamp(operation.end, CLOCK_TOLERANCE)
 
 
 def _is_part_of(trail_record: TrailRecord, operation: StackOperation, callers: set[str]) -> bool:

@@ -17,7 +17,11 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from driftwarden.core.errors import PublishError
-from driftwarden.core.formatting.timestamps import format_optional_timestamp, shift_timestamp
+from driftwarden.core.formatting.timestamps import (
+    format_optional_timestamp,
+    format_timestamp,
+    shift_timestamp,
+)
 from driftwarden.core.model import PropertyPath, ResourceState, StackState
 from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import EVENT_HISTORY_LAG
@@ -64,6 +68,13 @@ class HiddenWriterSearch:
         saved_at = self.state.origin.last_modified or ""
         return UndecidedChange(since=since, seen_at=self.now, is_updated=is_updated, saved_at=saved_at)
 
+    def start_proof(self, resource: ResourceState) -> UndecidedChange | None:
+        """Like `start`, for a critical value. Nothing proves a write to be cdkd's, so that gives None."""
+        change = self.start(resource, is_updated=True)
+        if change is None or self.state.ref.source == SourceKind.CDKD:
+            return None
+        return change.model_copy(update={"is_critical": True})
+
     def find(
         self, resource: ResourceState, path: PropertyPath, change: UndecidedChange, *, has_other_edit: bool
     ) -> HiddenWriter:
@@ -72,7 +83,8 @@ class HiddenWriterSearch:
         `has_other_edit` says that another value of the resource has changed, which may be all that a later
         writer did.
         """
-        if self.now < shift_timestamp(change.seen_at, EVENT_HISTORY_LAG):
+        is_early = self.now < shift_timestamp(change.seen_at, EVENT_HISTORY_LAG)
+        if is_early and not change.is_critical:
             return HiddenWriter.UNDECIDED
         # Imported lazily: most scans find no such change.
         from driftwarden.cloudtrail.event_history import EventHistoryError, LookupDeniedError
@@ -82,13 +94,39 @@ class HiddenWriterSearch:
             writes = WriterSearch(self.state, self.events).list_property_writes(resource, path, change)
         except (EventHistoryError, PublishError) as error:
             log.warning("Could not check whether a stack update changed %s: %s", resource.logical_id, error)
+            if change.is_critical:
+                return HiddenWriter.NO_UPDATE
             is_lasting = isinstance(error, LookupDeniedError)
             if not is_lasting and self.now < shift_timestamp(change.seen_at, _MAX_WAIT):
                 return HiddenWriter.UNDECIDED
             if change.is_updated:
                 return HiddenWriter.UNKNOWN
             return HiddenWriter.NO_UPDATE
+        if change.is_critical:
+            return self._prove(writes, resource, is_early=is_early)
         return self._weigh(writes, change, has_other_edit=has_other_edit)
+
+    def _prove(self, writes: list[PossibleWrite], resource: ResourceState, *, is_early: bool) -> HiddenWriter:
+        """Attribute a critical value to an update only if that wrote the property, and nobody else did.
+
+        It waits for late records only while that is still possible. Cloud Control's writes can look like
+        CloudFormation's, so the last write must also be from the time of this stack's update.
+        """
+        from driftwarden.scan.snapshots.other_writers import CLOCK_TOLERANCE
+
+        if not all(write.may_be_update for write in writes):
+            return HiddenWriter.OTHER_PRINCIPAL
+        if not (resource.deployed_at and self.state.deploy_started_at):
+            return HiddenWriter.NO_UPDATE
+        start = shift_timestamp(self.state.deploy_started_at, -CLOCK_TOLERANCE)
+        end = shift_timestamp(format_timestamp(resource.deployed_at), CLOCK_TOLERANCE)
+        is_written = start <= max((write.time for write in writes), default="") <= end
+        may_arrive = self.now < shift_timestamp(end, EVENT_HISTORY_LAG)
+        if is_early and (is_written or may_arrive):
+            return HiddenWriter.UNDECIDED
+        if is_written:
+            return HiddenWriter.STACK_UPDATE
+        return HiddenWriter.NO_UPDATE
 
     def _weigh(
         self, writes: list[PossibleWrite], change: UndecidedChange, *, has_other_edit: bool

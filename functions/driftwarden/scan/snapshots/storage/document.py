@@ -156,13 +156,14 @@ class UndecidedChange(LenientModel):
     """When an unknown value changed across a stack update: after the scan at `since`, before `seen_at`.
 
     `is_updated` is False if cdkd saved its state in that time, but recorded no change of the resource.
-    `saved_at` is when it did so.
+    `saved_at` is when it did so. `is_critical` says that only proof can attribute the value to the update.
     """
 
     since: Timestamp
     seen_at: Timestamp
     is_updated: bool = True
     saved_at: str = ""
+    is_critical: bool = False
 
 
 class UnresolvedSnapshot(LenientModel):
