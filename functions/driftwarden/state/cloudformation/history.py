@@ -1,8 +1,8 @@
 """The properties that each resource had in earlier deploys, according to the stack's events.
 
-The events also show whether a resource was created or imported. An import records a template without
-applying it. No recorded response shows the events of a stack refactor, or the properties in those of an
-import.
+The events also show whether a resource was created or imported. An import need not apply its template,
+although one was recorded to set a queue's timeout. No recorded response shows the events of a stack refactor,
+or the properties in those of an import.
 """
 
 from __future__ import annotations

@@ -21,6 +21,7 @@ from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.registry import get_declaration, list_recorded_id_forms
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.schema.types import Shape, TypeSchema
+from driftwarden.resources.skipped import is_skipped
 from driftwarden.resources.spec.identity import LiveAttribute, Pattern, classify_id
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.types import ResourceType
@@ -29,6 +30,7 @@ from driftwarden.state.template.functions import to_text
 from driftwarden.state.template.inputs import Lookups
 from driftwarden.state.template.unknowns import has_secret
 
+_ONLY_IN_EVENT: Final = "only a stack event can give its deployed value"
 _PROPERTY_PLACEHOLDER: Final = re.compile(r"\{props\.(\w+)")
 IMMUTABLE_NAME: Final = re.compile(
     r"(?!.*(version|revision|latest|current|last)).*(arn|id|name|url|uri|endpoint|address|port)",
@@ -215,6 +217,9 @@ class ResourceIdentity:
                 return self._read_live_attribute(name)
             return self._patterns.fill(declared)
 
+        if is_skipped(self.spec.name):  # A custom resource's handler returns what it likes, even as `Id`.
+            raise ValueUnavailable(_ONLY_IN_EVENT)
+
         part_names = self.schema.identifier
         if name in part_names and not self._is_declared(name):
             identifier = self._patterns.fill(
@@ -229,7 +234,7 @@ class ResourceIdentity:
             return self._get_property(name)
         if is_read_only and not self.spec.has_reader and IMMUTABLE_NAME.fullmatch(name):
             return self._read_live_attribute(name)
-        raise ValueUnavailable("only a stack event can give its deployed value")
+        raise ValueUnavailable(_ONLY_IN_EVENT)
 
     def _is_declared(self, path: str) -> bool:
         name, _, nested_path = path.partition(".")

@@ -175,6 +175,39 @@ def test_event_supplies_only_the_missing_paths() -> None:
     }
 
 
+def test_id_of_a_custom_resource_is_what_its_handler_returned() -> None:
+    custom = TEMPLATE.replace("Custom::Lookup", "AWS::CloudFormation::CustomResource")
+    template = parse_template(
+        f"{custom}  It: {{Type: AWS::SSM::Parameter, Properties: {{Value: !GetAtt Lookup.Id}}}}"
+    )
+    record = TemplateResolver(template, INPUTS, FakeLookups(event={"Value": "returned"})).resolve_resource(
+        "It"
+    )
+    assert record.properties == {"Value": "returned"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "physical_id", "is_verified"),
+    [
+        ("CertificateManager::Certificate", "arn:aws:acm:eu-west-1:123456789012:certificate/1", True),
+        ("CertificateManager::Certificate", "Shop-It-1A2B3C4D5E6F", False),
+        ("CloudFront::CloudFrontOriginAccessIdentity", "E1A2B3C4D5E6F7", True),
+        ("DocDB::DBSubnetGroup", "orders", True),
+        ("EC2::LaunchTemplate", "lt-0ee512f7b48b406e1", True),
+        ("EKS::FargateProfile", "shop|default", True),
+        ("S3Vectors::VectorBucket", "arn:aws:s3vectors:eu-west-1:123456789012:bucket/docs", True),
+    ],
+)
+def test_only_a_recorded_form_of_an_id_proves_a_deletion(
+    kind: str, physical_id: str, *, is_verified: bool
+) -> None:
+    template = parse_template({"Resources": {"It": {"Type": f"AWS::{kind}"}}})
+    record = TemplateResolver(template, replace(INPUTS, physical_ids={"It": physical_id})).resolve_resource(
+        "It"
+    )
+    assert record.id_verified is is_verified
+
+
 def test_deployed_stream_is_preferred_to_the_live_one() -> None:
     properties = "Value: !GetAtt Table.StreamArn"
     assert resolve(properties, FakeLookups(event={"Value": "deployed"})).properties == {"Value": "deployed"}
