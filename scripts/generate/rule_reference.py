@@ -182,7 +182,7 @@ _CODED_RULES: Final = {
     "G-LOG": (_ANY, "No rule applies, and a log is turned off"),
     "G-OFF": (_ANY, "No rule applies, and the whole resource is turned off"),
     "G-PROTECT": (_ANY, "No rule applies, and a protection is turned off or a keyword is more permissive"),
-    "G-PUBLIC": (_ANY, "No rule applies, and a name or keyword says that access is public"),
+    "G-PUBLIC": (_ANY, "No rule applies, and a name or keyword of AWS's says that access is public"),
     "G-TARGET": (_ANY, "No rule applies, and an ARN, URL or destination is added or replaced"),
     "G5": (_ANY, "Any other change"),
     "L-DELIVERY": (_RESOURCE, "A grant to CloudTrail, Config, GuardDuty or log delivery is revoked"),
