@@ -13,7 +13,8 @@ from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.session import CommandSession
-from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.attribution.author_cache import AuthorCache
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.cloudtrail.event_history import EventHistory
 from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.errors import ConfigurationError, PublishError

@@ -26,7 +26,9 @@ def find_removers(
     earlier_authors = finder.iter_earlier_authors(finding)
     while remaining:
         earlier = next(earlier_authors, None)
-        lacking = _read_lacking(finder, finding, earlier, remaining) if earlier else set()
+        lacking: set[str] | None = set()
+        if earlier:
+            lacking = _read_lacking(finder, finding, earlier, remaining)
         if lacking is None:
             break
         removed = remaining - lacking
@@ -34,7 +36,8 @@ def find_removers(
             removers |= _index_contributors(finder.find_parts(finding, removed))
         elif _is_known(author):
             removers |= dict.fromkeys(removed, author.identities)
-        author, remaining = earlier or author, lacking
+        author = earlier or author
+        remaining = lacking
     return removers
 
 

@@ -50,13 +50,14 @@ def _list_subnets(arguments: Any) -> list[str]:
         raise ValueError("too many subnets")
     network = ipaddress.ip_network(block, strict=False)
     subnets = network.subnets(new_prefix=network.max_prefixlen - int(bits))
-    return [_format_subnet(subnet) for subnet in islice(subnets, int(count))]
+    return [_format_subnet(str(subnet)) for subnet in islice(subnets, int(count))]
 
 
-def _format_subnet(subnet: ipaddress.IPv4Network | ipaddress.IPv6Network) -> str:
+def _format_subnet(block: str) -> str:
     """CloudFormation writes all eight groups of an IPv6 address, as in `2001:db8:0:1:0:0:0:0/64`."""
+    subnet = ipaddress.ip_network(block)
     if isinstance(subnet, ipaddress.IPv4Network):
-        return str(subnet)
+        return block
     groups = (f"{int(group, 16):x}" for group in subnet.network_address.exploded.split(":"))
     return f"{':'.join(groups)}/{subnet.prefixlen}"
 

@@ -9,7 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.cloudtrail.attribution import author_finder, effects
-from driftwarden.cloudtrail.attribution.author_finder import AuthorCache, AuthorFinder
+from driftwarden.cloudtrail.attribution.author_cache import AuthorCache
+from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import ResourceState
 from driftwarden.core.stacks import SourceKind, StackRef
