@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol
 
-from driftwarden.core.model import ABSENT, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, ResourceState
 from driftwarden.core.pairing import ListIndex, MatchKeys
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.properties.rules.properties import PropertyContext, get_root_context
@@ -104,6 +104,8 @@ def _remove_elements(
         return baseline.has_match(item, matches_element)
 
     def is_owned(item: Any) -> bool:
+        if item is UNKNOWN:
+            return False
         if any(MatchByKey(get_key, get_key(item)) in keyed for get_key in key_functions):
             return True
         return any(is_match(item) for is_match in predicates) or values.has_match(item, matches_element)
