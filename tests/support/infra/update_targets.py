@@ -81,6 +81,7 @@ TARGETS: Final = (
     target("EC2::InternetGateway", "igw-1", "ec2:internet-gateway/igw-1"),
     target("EC2::NatGateway", "nat-1", "ec2:natgateway/nat-1"),
     target("EC2::NetworkAcl", "acl-1", "ec2:network-acl/acl-1"),
+    target("EC2::NetworkAclEntry", "e", "ec2:network-acl/acl-1", NetworkAclId="acl-1", RuleNumber=100),
     target("EC2::Route", "rtb-1|0.0.0.0/0", "ec2:route-table/rtb-1", RouteTableId="rtb-1"),
     target("EC2::RouteTable", "rtb-1", "ec2:route-table/rtb-1"),
     target("EC2::SecurityGroup", "sg-1", "ec2:security-group/sg-1"),

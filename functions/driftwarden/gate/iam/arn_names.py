@@ -45,9 +45,16 @@ def find_placeholder_values(arn_format: str, record: ResourceState) -> list[tupl
     """Return the names for a format's placeholders, with one tuple for each ARN to build."""
     if "{}" not in arn_format or _lacks_id(get_arn_kind(arn_format), record):
         return [_ONLY_WILDCARDS]
-    if matches_type_name(arn_format, record):
+    if matches_type_name(arn_format, record) and not _is_named_after_parent(arn_format, record):
         return _split_physical_id(arn_format, record)
     return _find_parent_names(arn_format, record)
+
+
+def _is_named_after_parent(arn_format: str, record: ResourceState) -> bool:
+    """Match a type such as `NetworkAclEntry`, which has the id of its ACL in `NetworkAclId`."""
+    kind = _normalize_name(get_arn_kind(arn_format))
+    is_own_kind = _normalize_name(record.resource_type).endswith(kind)
+    return not is_own_kind and bool(list_property_values(record, (f"{kind}id",)))
 
 
 def _find_parent_names(arn_format: str, record: ResourceState) -> list[tuple[str, ...]]:
