@@ -9,7 +9,7 @@ This module matches findings to resources and collects the results. `decision.py
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -33,7 +33,7 @@ from driftwarden.scan.resource.rating import DifferenceRater
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.lookups import ScanLookups
-from driftwarden.scan.snapshots.open_findings.decision import FindingDecider
+from driftwarden.scan.snapshots.open_findings.decision import NOT_DRIFT, FindingDecider
 from driftwarden.scan.snapshots.open_findings.evidence_builder import EvidenceBuilder
 from driftwarden.scan.snapshots.open_findings.expectations import ExpectationBuilder, hash_redacted
 from driftwarden.scan.snapshots.open_findings.live_values import check_live_value
@@ -254,6 +254,16 @@ class OpenFindingChecker:
         if result.copies:
             return self._check_policy_copies(result, findings)
         return self._check_findings(result, findings)
+
+    def allow_for_new_formats(self, result: ComparedResource, names: Container[str]) -> None:
+        """Do not call a finding reverted if an upgrade reads its property, one of `names`, in a new format.
+
+        Its live value then changes without a write, as when the earlier release did not read it.
+        """
+        for finding in self.list_earlier(result):
+            is_reverted = self.ends.get(finding.key) == ProvedClosure(FindingState.RESOLVED)
+            if is_reverted and finding.path and parse_path(finding.path)[0] in names:
+                self.ends[finding.key] = NOT_DRIFT
 
     def _check_policy_copies(
         self, result: ComparedResource, findings: Sequence[TrackedFinding]

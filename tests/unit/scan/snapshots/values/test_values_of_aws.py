@@ -210,3 +210,21 @@ def test_timeout_of_a_durable_function_is_compared_with_the_first_read() -> None
     durable = {"DurableConfig": {"ExecutionTimeout": 600}}
     function = watch("cloudformation", "Lambda::Function", durable, durable | {"Timeout": 600})
     assert function.scan(durable | {"Timeout": 60}) == ["Timeout"]
+
+
+@pytest.mark.parametrize(
+    ("is_upgrade", "note"), [(True, "the value is no longer considered drift"), (False, "")]
+)
+def test_value_that_an_earlier_reader_hid_is_not_called_reverted(is_upgrade: bool, note: str) -> None:
+    name = "IdentityValidationExpression"
+    declared = {"AuthorizerType": "REQUEST", name: "^a$"}
+    authorizer = WatchedResource(
+        "cloudformation", make_record("ApiGatewayV2::Authorizer", declared), {"AuthorizerType": "REQUEST"}
+    )
+    assert authorizer.scan() == [name]
+    if is_upgrade:
+        deployment = authorizer.snapshot.deployment.model_copy(update={"read_formats": {}})
+        authorizer.snapshot = authorizer.snapshot.model_copy(update={"deployment": deployment})
+
+    assert authorizer.scan(declared) == []
+    assert authorizer.closures[name].note == note
