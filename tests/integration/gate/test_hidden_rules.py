@@ -157,3 +157,35 @@ def test_acceptance_of_the_added_rule_outlasts_the_upgrade(cloud: Cloud, owner: 
         assert group.list_states() == ["accepted", "accepted"]
     assert cloud.scan() == {}
     assert "accepted" in group.list_states()
+
+
+@both_stacks
+def test_cdkds_masked_rule_is_found_by_its_id_attribute(cloud: Cloud, owner: str) -> None:
+    group = SharedGroup(cloud, "Shop")
+    cloud.cfn.stacks.clear()
+    settings = {"GroupDescription": "db", "GroupName": "db"}
+    row = {"resourceType": "AWS::EC2::SecurityGroup", "physicalId": group.id, "properties": settings}
+    stacks: dict[str, Any] = {
+        "Shop": {"Group": row | {"observedProperties": settings | {"SecurityGroupIngress": []}}}
+    }
+    stacks.setdefault(owner, {})["Db"] = {
+        "resourceType": "AWS::EC2::SecurityGroupIngress",
+        "physicalId": f"{group.id}|tcp|5432|5432",
+        "attributes": {"Id": group.rule_id},
+        "properties": {"GroupId": group.id, "CidrIp": "***", **DATABASE},
+    }
+    for name, resources in stacks.items():
+        state = {
+            "version": 8,
+            "stackName": name,
+            "region": "us-east-1",
+            "resources": resources,
+            "outputs": {},
+        }
+        cloud.s3.put_object(Bucket="state", Key=f"cdkd/{name}/us-east-1/state.json", Body=json.dumps(state))
+    group.add(ADDED)
+
+    options = ("--source", "cdkd", "--state-bucket", "state", "--strict", "--only", "Group")
+    result = invoke_cli_without_capsys("drift", "Shop", *options, "--revert", "--remove-undeclared", "--yes")
+    assert group.list_sources() == [OFFICE], result.output
+    assert OFFICE not in result.output
