@@ -41,6 +41,7 @@ class FleetEvent(BaseModel):
         watched_accounts: Account ids in the entire configuration, other than those of an organization.
         shards: The result of the step `accounts`; None if the state machine does not have that step.
         shard: The shard for the step `list`.
+        retry_count: How often the state machine has repeated this step, of at most `max_retries`.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, defer_build=True)
@@ -60,6 +61,8 @@ class FleetEvent(BaseModel):
     watched_parents: list[str] = []
     shards: list[int] | None = None
     shard: int = 0
+    retry_count: int = 0
+    max_retries: int = 0
 
     @property
     def name(self) -> str:

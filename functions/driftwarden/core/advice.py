@@ -127,3 +127,9 @@ def format_stack_command(deployment: str, verb: str, stack: StackId) -> str:
         location += ["--account", stack.account]
     location += ["--stack-region", stack.region, "--source", stack.source.value]
     return format_cli_command(deployment, verb, stack.name, *location)
+
+
+UNREAD_VALUES: Final = (
+    "If you have the responder policy, the stored values are missing, so run `driftwarden scan` and try again"
+)
+"""S3 denies a missing object like a forbidden one, so the cause is unknown."""

@@ -21,9 +21,19 @@ Sealed = Annotated[str, Field(pattern=r"^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|
 
 @dataclass(frozen=True, slots=True)
 class ValueKey:
-    """Signs and encrypts. Equal inputs give equal results, so an unchanged history stays unchanged."""
+    """Signs and encrypts. Equal inputs give equal results, so an unchanged history stays unchanged.
+
+    Attributes:
+        error: Why the deployment's key could not be used, if this is a random substitute for it.
+    """
 
     secret: bytes = field(repr=False)
+    error: str = ""
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether no other scan has this key. Its hashes hide a value, but cannot be compared later."""
+        return bool(self.error)
 
     def sign(self, text: str) -> str:
         """Return an HMAC of a text, as 32 hexadecimal digits."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
@@ -12,6 +13,7 @@ _CONCURRENT_WRITE_CODES: Final = frozenset({"ConditionalRequestConflict", "409"}
 """Another write to the key is in progress. Only a retry shows which writer won."""
 _PRECONDITION_CODES: Final = (WRITE_CONFLICT_CODES | NO_SUCH_KEY_CODES) - _CONCURRENT_WRITE_CODES
 _MAX_RETRIES: Final = 3
+_MAX_CONFLICTS: Final = 5
 
 
 def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> str | None:
@@ -45,6 +47,46 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
             if code not in _CONCURRENT_WRITE_CODES or not retries:
                 raise
         retries -= 1
+
+
+def put_or_resolve(
+    bucket: ReportBucket, key: str, body: bytes, etag: str | None, resolve: Callable[[bytes], bytes | None]
+) -> bool:
+    """Write an object that another scan may have written since it was read. Return whether it was written.
+
+    An object that cannot be read in two attempts is overwritten, or else it would never be replaced.
+
+    Args:
+        bucket: The reports bucket.
+        key: Object key.
+        body: UTF-8 JSON.
+        etag: Of the version that was read, or None if there was none.
+        resolve: Takes the other writer's body. Returns what to write in its place, or None to keep it.
+
+    Raises:
+        PublishError: An S3 request failed, or every write conflicted.
+    """
+    for _ in range(_MAX_CONFLICTS):
+        if put_if_unchanged(bucket, key, body, etag):
+            return True
+        try:
+            stored = bucket.get(key)
+        except PublishError:
+            if etag:
+                raise
+            stored = None
+        if stored:
+            resolved = resolve(stored[0])
+            if resolved is None:
+                return False
+            body = resolved
+            etag = stored[1]
+        elif etag:
+            etag = None  # It was deleted.
+        else:
+            bucket.put(key, body)
+            return True
+    raise PublishError(f"s3://{bucket.name}/{key} was not saved because every write conflicted.")
 
 
 def create_object(bucket: ReportBucket, key: str, body: bytes) -> None:

@@ -18,30 +18,41 @@ _KEY_BYTES: Final = 32
 
 
 def load_value_key(bucket: ReportBucket) -> ValueKey | None:
-    """Return the key, or None if there is none or the caller may not read it.
+    """Return the key, or None if there is no usable one or the caller may not read it.
 
     Raises:
         PublishError: s3:GetObject failed for another reason.
     """
-    if body := bucket.get_body(VALUE_KEY):
-        return ValueKey(body)
-    return None
+    body = bucket.get_body(VALUE_KEY)
+    if body is None or len(body) < _KEY_BYTES:
+        return None
+    return ValueKey(body)
 
 
 def ensure_value_key(bucket: ReportBucket) -> ValueKey:
-    """Return the key, which is created if need be.
+    """Return the key, which is created if there is none. An existing object is never replaced.
 
-    If S3 fails, the result is a temporary key, because drift must still be reported. The snapshot's hashes
-    then tell a later scan which values are unchanged.
+    If it cannot be used, the result `is_temporary`, because drift must still be reported.
     """
-    body = secrets.token_hex(_KEY_BYTES).encode()
     try:
-        key = load_value_key(bucket)
-        if key is None and not put_if_unchanged(bucket, VALUE_KEY, body, None):
-            key = load_value_key(bucket)  # Another scan has just created it.
-            if key is None:
-                raise build_unreadable_error(bucket, VALUE_KEY)
+        return ValueKey(_read_or_create(bucket))
     except PublishError as error:
-        log.warning("Hidden values are hashed with a temporary key: %s", error)
-        return ValueKey(body)
-    return key or ValueKey(body)
+        log.warning("The key for hidden values cannot be used: %s", error)
+        return ValueKey(secrets.token_bytes(_KEY_BYTES), str(error))
+
+
+def _read_or_create(bucket: ReportBucket) -> bytes:
+    body = bucket.get_body(VALUE_KEY)
+    if body is None:
+        created = secrets.token_hex(_KEY_BYTES).encode()
+        if put_if_unchanged(bucket, VALUE_KEY, created, None):
+            return created
+        body = bucket.get_body(VALUE_KEY)  # Another scan may have just created it.
+    if body is None:
+        raise build_unreadable_error(bucket, VALUE_KEY)
+    if len(body) < _KEY_BYTES:
+        raise PublishError(
+            f"s3://{bucket.name}/{VALUE_KEY} is too short to be a key. Restore its previous version, or "
+            "delete it so that the next scan creates another."
+        )
+    return body

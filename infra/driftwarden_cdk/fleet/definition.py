@@ -22,6 +22,7 @@ S3_GET_OBJECT: Final = "arn:{partition}:states:::s3:getObject"
 S3_PUT_OBJECT: Final = "arn:{partition}:states:::s3:putObject"
 MAX_UNSHARDED_ACCOUNTS: Final = 25
 """Number of accounts whose stacks the discovery step lists by itself."""
+_COORDINATOR_RETRIES: Final = 4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -118,12 +119,16 @@ def _build_coordinator_task(
         "step": step,
         "run.$": "$$.Execution.Name",
         "started.$": "$$.Execution.StartTime",
+        "retryCount.$": "$$.State.RetryCount",
+        "maxRetries": _COORDINATOR_RETRIES,
     }
     if not props.is_manual:
         payload["executionInput.$"] = "$$.Execution.Input"
     return {
         **build_invoke_task(target, payload, result_keys),
-        "Retry": [build_retrier([*LAMBDA_SERVICE_ERRORS, "PublishError"], seconds=5, attempts=4)],
+        "Retry": [
+            build_retrier([*LAMBDA_SERVICE_ERRORS, "PublishError"], seconds=5, attempts=_COORDINATOR_RETRIES)
+        ],
     }
 
 

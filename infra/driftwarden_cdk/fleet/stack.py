@@ -16,7 +16,15 @@ from driftwarden.core.deployment_settings import READER_ROLE_NAME
 from driftwarden.core.migrations.snapshots import FIRST_PREFIX
 from driftwarden.core.stacks import SourceKind
 from driftwarden.deployment.lookup import FleetScanTarget
-from driftwarden.storage.keys import DIGEST_QUEUE, FLEETS, ORGANIZATION_KEY, RUNS, VALUE_KEY, build_fleet_key
+from driftwarden.storage.keys import (
+    DEPLOYMENT_FACTS_KEY,
+    DIGEST_QUEUE,
+    FLEETS,
+    ORGANIZATION_KEY,
+    RUNS,
+    VALUE_KEY,
+    build_fleet_key,
+)
 
 from ..config.layout import get_fleets_stack_name
 from ..config.models import DeploymentConfig
@@ -198,7 +206,8 @@ class FleetInfrastructure(Construct):
             ),
         )
         yield iam.PolicyStatement(
-            actions=["s3:GetObject", "s3:PutObject"], resources=[f"{self._reports}/{VALUE_KEY}"]
+            actions=["s3:GetObject", "s3:PutObject"],
+            resources=[f"{self._reports}/{key}" for key in (VALUE_KEY, DEPLOYMENT_FACTS_KEY)],
         )
         yield iam.PolicyStatement(
             actions=["s3:PutObject"],

@@ -14,6 +14,7 @@ from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.notifications.publish.sns import get_owner_topic_prefix
 from driftwarden.state.keys import ControlKeys, StateKeys
 from driftwarden.storage.keys import (
+    DEPLOYMENT_FACTS_KEY,
     DIGEST_QUEUE,
     OWNERSHIP,
     PAGES,
@@ -85,7 +86,7 @@ def build_output_statements(
     """Yield the statements needed to store and publish results.
 
     Scanners share only the ownership index, their account's record, the records of their rule files, and
-    the key for hidden values.
+    the key for hidden values with the record of its failure.
     """
     stack = get_stack_id(watched)
     running = f"{outputs.reports}/{build_lease_key(stack)}"
@@ -100,6 +101,7 @@ def build_output_statements(
         get_ownership_arn(watched, outputs),
         *records,
         account_arn,
+        f"{outputs.reports}/{DEPLOYMENT_FACTS_KEY}",
         f"{outputs.reports}/{VALUE_KEY}",
     ]
     # One statement, because the size of a role's inline policy is limited.

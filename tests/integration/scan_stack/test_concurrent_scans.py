@@ -101,8 +101,7 @@ def run_interleaving(shop: ShopStack, step: int, has_lease: bool) -> bool:
     assert_succeeded(first.finish(), second)
     assert_succeeded(shop.create_scanner().finish())
     label, alerts = f"after {first.operations[:step]}", shop.receive_alerts()
-    # A scan that read before the edit may resolve the finding; the next scan must reopen it.
-    assert alerts.count(("drift", "new")) > alerts.count(("resolved", "resolved")), label
+    assert set(alerts) == {("drift", "new")}, label
     assert alerts == [("drift", "new")] or not has_lease, label
     assert has_orders_open(shop), label
     stored = shop.harness.report(build_snapshot_key(STACK))["resources"]["Orders"]["deployment"]

@@ -20,11 +20,8 @@ __all__ = ["memory_environment", "one_thread"]
 S3_OPERATIONS: Final = ("GetObject", "ListObjectsV2", "PutObject", "DeleteObject")
 KEY_OPERATIONS: Final = ("GenerateDataKey", "Decrypt")
 ALARM_ONLY: Final = {
-    # These have the fleet's stacks and its problems, so nothing can be scanned or recorded.
+    # These have the fleet's stacks and its problems, so the run cannot send its alerts.
     "GetObject fleets/": "coordinator",
-    "PutObject fleets/": "coordinator",
-    # The run cannot pass its scans to the state machine.
-    "PutObject runs/": "coordinator",
     # The run cannot tell which stacks have alerts. They stay due.
     "ListObjectsV2 findings/": "coordinator",
     "ListObjectsV2 latest/": "coordinator",

@@ -118,7 +118,7 @@ def test_text_of_an_earlier_release_is_not_shown_before_the_first_scan(
     assert "Plum new" in commands.run("status", "--json").output
 
     (key,) = (key for key in objects if key.startswith("findings/"))
-    objects[key] = re.sub(rb'("hidesFreeText": ?)true', rb"\1false", objects[key])
+    objects[key] = re.sub(rb'("hides(?:FreeText|Prose)": ?)true', rb"\1false", objects[key])
     for options in ((), ("--json",), ("--format", "csv")):
         output = commands.run("status", *options).output
         assert ("Value" in output, "Plum" in output) == (True, False)

@@ -57,13 +57,16 @@ class SimulatedRole:
     """The role of a cloud assembly whose logical id starts with `prefix`, deployed in `account`.
 
     If `kind` is a managed policy, it is a role with only that policy.
+    `stack` limits the search to one template.
     """
 
-    def __init__(self, assembly: Path, prefix: str, account: str = ACCOUNT, kind: str = "Role") -> None:
+    def __init__(
+        self, assembly: Path, prefix: str, account: str = ACCOUNT, kind: str = "Role", stack: str = "*"
+    ) -> None:
         self.account = account
         roles = [
             (path.parent.name, resources, name)
-            for path in assembly.rglob("*.template.json")
+            for path in assembly.rglob(f"{stack}.template.json")
             for resources in [json.loads(path.read_text())["Resources"]]
             for name, resource in resources.items()
             if name.startswith(prefix) and resource["Type"] == f"AWS::IAM::{kind}"

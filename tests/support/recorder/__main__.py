@@ -1,4 +1,7 @@
-"""Record what a release stores, by running its own code: `python -m tests.support.recorder NAME COMMIT`."""
+"""Record what a release stores, by running its own code: `python -m tests.support.recorder NAME COMMIT`.
+
+A third argument names the only scenario to run, for a release that already has its recording.
+"""
 
 import json
 import lzma
@@ -19,7 +22,7 @@ TEST_FOLDERS = {
 """Where each scenario finds the fixtures of a release."""
 
 
-def record(commit: str, folder: Path) -> dict[str, object]:
+def record(commit: str, folder: Path, only: str) -> dict[str, object]:
     source, output = folder / "source", folder / "output"
     source.mkdir()
     output.mkdir()
@@ -32,17 +35,27 @@ def record(commit: str, folder: Path) -> dict[str, object]:
             shutil.copy(Path(__file__).with_name("scenarios.py"), source / name / "test_recording.py")
             options = ["-q", "--tb=short", "-o", "addopts=--import-mode=importlib"]
             scenarios = selection.replace("gate", "test_gate")
-            command = [sys.executable, "-m", "pytest", *options, "-k", scenarios, f"{name}/test_recording.py"]
+            if only and selection == "gate":
+                continue
+            command = [
+                sys.executable,
+                "-m",
+                "pytest",
+                *options,
+                "-k",
+                only or scenarios,
+                f"{name}/test_recording.py",
+            ]
             subprocess.run(command, cwd=source, env=os.environ | environment, check=True)
     return {path.stem: json.loads(path.read_bytes()) for path in sorted(output.iterdir())}
 
 
-def main(name: str, commit: str) -> None:
+def main(name: str, commit: str, only: str = "") -> None:
     target = DIRECTORY / f"{name}.json.xz"
     if target.exists():
         sys.exit(f"{target} exists. A recording is never replaced.")
     with tempfile.TemporaryDirectory() as folder:
-        scenarios = record(commit, Path(folder))
+        scenarios = record(commit, Path(folder), only)
         formats = hash_formats(Path(folder, "source"))
     revision = subprocess.check_output(["git", "rev-parse", commit], cwd=ROOT, text=True).strip()
     recording = {"commit": revision, "formats": formats, "scenarios": scenarios}

@@ -19,6 +19,23 @@ import driftwarden
 
 RELEASE = tuple(int(part) for part in driftwarden.__version__.split(".")[:2])
 RULE_FILE = b'[[ignore]]\nlogical_id = "Group"\npath = "Tags.Cost"\nreason = "a tool"\n'
+PROSE_RULES = b"""
+[[ignore]]
+logical_id = "Pinned"
+path = "Description"
+value = "Plum new Pinned"
+reason = "agreed"
+
+[[ignore]]
+logical_id = "PinnedMachine"
+path = "DefinitionString"
+value.StartAt = "Say"
+value.States.Say = { Type = "Pass", Parameters = { word = "Plum new PinnedMachine" }, End = true }
+reason = "agreed"
+
+[alerts]
+digest_below = "medium"
+"""
 DECLARED_SECRETS = {"API_TOKEN": "Red3-Willow-Copper-64", "DB_PASSWORD": "Blue5-River-Garnet-12"}
 LIVE_SECRETS = {"API_TOKEN": "Gold8-Canyon-Thistle-15", "DB_PASSWORD": "Gray1-Forest-Copper-88"}
 OPEN_PORT = {"IpProtocol": "tcp", "FromPort": 22, "ToPort": 22, "CidrIp": "0.0.0.0/0"}
@@ -218,6 +235,72 @@ def test_months(monkeypatch):
     shop.scan_at("02-02 12:00", Ssh=1)
     tests.run_at("03-10 00:05")
     save("months", shop.objects, now=datetime.now(UTC), live=shop.live)
+
+
+def describe_prose(name, age):
+    text = f"Plum {age} {name}"
+    if name.endswith("Machine"):
+        state = {"Type": "Pass", "Parameters": {"word": text}, "End": True}
+        return {"DefinitionString": json.dumps({"StartAt": "Say", "States": {"Say": state}})}
+    return {"Description": text}
+
+
+@pytest.mark.parametrize("shape", ["listed", "fleet"])
+def test_prose(shape, monkeypatch):
+    """Open, accepted, ignored and closed edits of descriptions and payloads. Each text starts with Plum."""
+    if RELEASE < (0, 18):
+        pytest.skip("not needed for this release")
+    monkeypatch.setenv("CONTROL_BUCKET", "control")
+    monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
+    account = find_in_memory("tool_estate", "MemoryAccount")(monkeypatch)
+    run = find_in_memory("commands", "run")
+    clock = find("", "tests.support.clock")
+    read = account._read
+
+    def read_machine(operation, request):
+        if operation == "DescribeStateMachine":
+            return {"definition": account.resources[request["stateMachineArn"]]["DefinitionString"]}
+        return read(operation, request)
+
+    account._read = read_machine
+
+    def scan():
+        clock.advance(timedelta(days=1))
+        schedule = {"scheduledTime": datetime.now(UTC).isoformat()}
+        if shape == "fleet":
+            return account.run_fleet(executionInput=schedule)
+        return account.scan("Shop", **schedule)
+
+    resources = {}
+    for name in ("Open", "Accepted", "Pinned", "Ignored", "Undone", "UndoneLater"):
+        resources[name] = ("AWS::Lambda::Function", name, describe_prose(name, "old"))
+        arn = f"arn:aws:states:us-east-1:123456789012:stateMachine:{name}"
+        resources[f"{name}Machine"] = (
+            "AWS::StepFunctions::StateMachine",
+            arn,
+            describe_prose(f"{name}Machine", "old"),
+        )
+    queued = ("AWS::Lambda::Function", "Queued", describe_prose("Queued", "old"))
+    account.deploy("Shop", **resources, Queued=queued)
+    scan()
+    for name in resources:
+        account.get("Shop", name).update(describe_prose(name, "new"))
+    assert "Plum" in str(scan())
+
+    status = find("invoke_cli_without_capsys", "tests.support.cli.runner")("status", "--format", "json")
+    ids = {item["logicalId"]: item["id"] for item in json.loads(status.out)["stacks"][0]["findings"]}
+    assert ids.keys() == resources.keys()
+    options = ("--reason", "agreed", "--yes")
+    assert run("accept", ids["Accepted"], ids["AcceptedMachine"], *options).status == 0
+    assert run("ignore", ids["Ignored"], ids["IgnoredMachine"], *options).status == 0
+    account.objects["ignore.toml"] += PROSE_RULES
+    for name in ("Undone", "UndoneMachine"):
+        account.get("Shop", name).update(describe_prose(name, "old"))
+    scan()
+    account.get("Shop", "Queued").update(describe_prose("Queued", "new"))
+    assert "Plum" not in str(scan()), "only the digest gets it"
+    live = {"resources": account.resources, "types": account._types}
+    save(f"prose-{shape}", account.objects, now=datetime.now(UTC), stacks=describe_stacks(account), **live)
 
 
 def read_bucket(harness):

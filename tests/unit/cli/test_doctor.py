@@ -25,7 +25,7 @@ from driftwarden.notifications.digest.state import DigestState
 from driftwarden.reports.builder import build_failure_report, build_scan_report
 from driftwarden.reports.document import ScanMetadata
 from driftwarden.secrets.by_value.redact import Redactor
-from driftwarden.storage.keys import DIGEST_STATE_KEY
+from driftwarden.storage.keys import DIGEST_STATE_KEY, build_latest_key
 from driftwarden.storage.s3 import ReportBucket
 from tests.support.cli.doctor import INBOX, TOPICS, create_inbox, create_stack, get_subscription
 from tests.support.cli.stacks import ACCOUNT, BUCKET, REGION, SECRET, CliRunner, put_state
@@ -96,11 +96,12 @@ def store_scan(
 ) -> None:
     at = datetime.now(UTC) - timedelta(hours=hours_ago)
     scan = ScanMetadata(scan_id="1", account=ACCOUNT, started=at)
-    ReportBucket(Clients(), "reports").store_latest(
+    document = (
         build_failure_report(ref, error, scan=scan, finished=at, redactor=Redactor())
         if error
         else build_scan_report(make_report(*findings, ref=ref), scan=scan, finished=at, redactor=Redactor())
     )
+    ReportBucket(Clients(), "reports").put(build_latest_key(document.stack_id), document.to_json_bytes())
 
 
 def get_fixes(run: CliRunner, *arguments: str) -> dict[str, str]:

@@ -35,6 +35,12 @@ def publish(findings: tuple[Finding, ...]) -> str:
     return str([(dump_dataclass(hide(item)), FindingView.from_finding(item)) for item in findings])
 
 
+def definition(**fields: Any) -> dict[str, Any]:
+    """The state is named like a payload, and still is none."""
+    return {"StartAt": "Result", "States": {"Result": {"Type": "Task", **fields}}}
+
+
+MACHINE = "StepFunctions::StateMachine"
 POSITIONS = {
     "variable": ("Lambda::Function", lambda text: function(NOTE=text)),
     "parameter": ("SSM::Parameter", lambda text: {"Type": "String", "Value": text}),
@@ -57,8 +63,20 @@ POSITIONS = {
     ),
     "botocore": ("MWAA::Environment", lambda text: {"AirflowConfigurationOptions": {"smtp.word": text}}),
     "query": ("SQS::Queue", lambda text: {"Tags": [{"Key": "a", "Value": f"https://a.io/?c={text[:6]}"}]}),
-    "login": ("Lambda::Function", lambda text: {"Description": f"See ftp://{text.replace(' ', '')}@a.io/x"}),
-    "pager": ("Lambda::Function", lambda text: {"Description": f"{text.replace(' ', '')}@a.pagerduty.com"}),
+    "login": ("EC2::SecurityGroup", lambda text: {"GroupDescription": f"See ftp://{text}@a.io/x"}),
+    "pager": ("EC2::SecurityGroup", lambda text: {"GroupDescription": f"{text}@a.pagerduty.com"}),
+    "description": ("Lambda::Function", lambda text: {"Description": f"Sign in with {text}"}),
+    "named description": ("CloudWatch::Alarm", lambda text: {"AlarmDescription": text}),
+    "comment": ("CloudFront::Distribution", lambda text: {"DistributionConfig": {"Comment": text}}),
+    "payload": (MACHINE, lambda text: {"Definition": definition(Parameters={"word": [text]})}),
+    "payload in a text": (MACHINE, lambda text: {"DefinitionString": json.dumps(definition(Result=text))}),
+    "intrinsic function": (
+        MACHINE,
+        lambda text: {"Definition": definition(Parameters={"word.$": f"States.Format('{text}')"})},
+    ),
+    "JSONata": (MACHINE, lambda text: {"Definition": definition(Arguments=f"{{% '{text}' %}}")}),
+    "branch": (MACHINE, lambda text: {"Definition": definition(Branches=[definition(Assign={"a": text})])}),
+    "invalid definition": (MACHINE, lambda text: {"DefinitionString": f'{{"Result": {text}'}),
     "query in a key": (
         "Cognito::UserPoolClient",
         lambda text: {"CallbackURLs": ["https://a.io/", f"https://a.io/in?c={text.replace(' ', '')}"]},
@@ -95,11 +113,30 @@ def test_only_a_harmless_shape_is_shown(text: str, shown: str) -> None:
     assert FreeTextHider("AWS::SSM::Parameter").hide(text, ("Value",)) == shown
 
 
-def test_descriptions_and_tags_are_shown() -> None:
-    def build(text: str) -> Any:
-        return {"Description": f"{text}, https://a.io/?v=2", "Tags": [{"Key": "Environment", "Value": text}]}
+SHOWN = {
+    "tag": ("Lambda::Function", lambda text: {"Tags": [{"Key": "Environment", "Value": text}]}),
+    "tag in a map": ("SSM::Parameter", lambda text: {"Tags": {"Description": text}}),
+    "group": ("EC2::SecurityGroup", lambda text: {"GroupDescription": f"{text}, https://a.io/?v=2"}),
+    "rule": ("EC2::SecurityGroupIngress", lambda text: {"Description": text}),
+    "next": (MACHINE, lambda text: {"Definition": definition(Next=text)}),
+    "resource": (MACHINE, lambda text: {"DefinitionString": json.dumps(definition(Resource=text))}),
+    "path": (MACHINE, lambda text: {"Definition": definition(Parameters={"a.$": f"$.{text}[0]"})}),
+    "variable": (MACHINE, lambda text: {"Definition": definition(Output=f"{{% $states.input.{text} %}}")}),
+}
 
-    assert not any(hide(item).is_hidden for item in scan("Lambda::Function", build(OLD), build(NEW)))
+
+@pytest.mark.parametrize("name", SHOWN)
+def test_what_on_call_decides_by_is_shown(name: str) -> None:
+    resource_type, build = SHOWN[name]
+    findings = scan(resource_type, build("Plum-old"), build("Plum-new"))
+    assert not any(hide(item).is_hidden for item in findings)
+
+
+def test_flow_is_shown_beside_a_hidden_payload() -> None:
+    old = json.dumps(definition(Next="Ship", Parameters={"word": OLD}))
+    new = json.dumps(definition(Next="Refund", Parameters={"word": NEW}))
+    text = publish(scan(MACHINE, {"DefinitionString": old}, {"DefinitionString": new}))
+    assert ("Refund" in text, "Plum" in text) == (True, False)
 
 
 @pytest.mark.parametrize(

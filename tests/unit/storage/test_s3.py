@@ -13,6 +13,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.findings.storage import store as history_store
 from driftwarden.findings.storage.scan_lease import LeaseAcquired, acquire_lease, release_lease
+from driftwarden.storage.latest import LatestVersion, store_latest
 from driftwarden.storage.s3 import ReportBucket
 from tests.support.reports.builders import ScannedResource
 
@@ -49,7 +50,7 @@ def test_stack_name_cannot_escape_prefix(
 ) -> None:
     scan_report = document(ref=StackRef(name, "us-east-1", SourceKind.CDKD))
     destinations.bucket.store(scan_report)
-    destinations.bucket.store_latest(scan_report)
+    store_latest(destinations.bucket, scan_report, LatestVersion(), lambda: False)
     assert _list_keys(destinations) == [
         f"latest/111122223333/us-east-1/{segment}.json",
         f"reports/111122223333/us-east-1/{segment}/2025/01/31/20250131T081630Z-scan-1.json",

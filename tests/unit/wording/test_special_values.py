@@ -69,7 +69,7 @@ def test_keep_and_accept_do_not_call_a_scheduled_deletion_a_deletion() -> None:
     [
         ({"RetentionDays": 0}, {}, "+/- RetentionDays: unlimited -> (not set)"),
         ({"RetentionDays": 7}, {}, "- RetentionDays: 7"),
-        ({"Description": "unlimited"}, {}, '- Description: "unlimited"'),
+        ({"KmsKeyIdentifier": "unlimited"}, {}, '- KmsKeyIdentifier: "unlimited"'),
     ],
 )
 def test_removed_limit_reads_as_unlimited(declared: dict[str, Any], live: Any, line: str) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final, TypeAlias
 
+from driftwarden.core.evidence import Expectation
 from driftwarden.core.value_key import ValueKey
 from driftwarden.findings.model.author import Author
 from driftwarden.findings.model.finding import TrackedFinding
@@ -34,16 +35,19 @@ def seal_evidence(evidence: TrackedEvidence, key: ValueKey | None) -> TrackedEvi
     """Return the evidence with the fields that could reveal a value moved into `sealed`."""
     if not (key and evidence.expectation and evidence.observation):
         return evidence
-    return replace(
+    public = replace(
         evidence,
         expectation=replace(evidence.expectation, **_EXPECTATION),
         observation=replace(evidence.observation, **_OBSERVATION),
-        sealed=_seal(key, (evidence.expectation, _EXPECTATION), (evidence.observation, _OBSERVATION)),
     )
+    if key.is_temporary:
+        return replace(public, is_withheld=True)
+    sealed = _seal(key, (evidence.expectation, _EXPECTATION), (evidence.observation, _OBSERVATION))
+    return replace(public, sealed=sealed)
 
 
 def unseal_evidence(finding: TrackedFinding, get_key: KeySource) -> TrackedFinding:
-    """Return the finding with its whole evidence. Without the key, it has no `expectation`."""
+    """Return the finding with its whole evidence. Without the key, that still `lacks_fields`."""
     evidence = finding.evidence
     if not (evidence.sealed and evidence.expectation and evidence.observation):
         return finding
@@ -51,17 +55,30 @@ def unseal_evidence(finding: TrackedFinding, get_key: KeySource) -> TrackedFindi
         expectation = replace(evidence.expectation, **parts[0])
         observation = replace(evidence.observation, **parts[1])
         evidence = replace(evidence, expectation=expectation, observation=observation, sealed="")
-    else:
-        evidence = replace(evidence, expectation=None)
     return replace(finding, evidence=evidence)
 
 
+def recall_expectation(evidence: TrackedEvidence, now: Expectation) -> Expectation:
+    """Return what was expected when a finding was last reported, as far as that is known.
+
+    The `revision` is never sealed. If it is the same, no stack update has changed the blank fields.
+    Otherwise they stay blank, and so count as changed.
+    """
+    before = evidence.expectation or now
+    if evidence.lacks_fields and before.revision == now.revision:
+        return replace(before, **{name: getattr(now, name) for name in _EXPECTATION})
+    return before
+
+
 def seal_query(author: Author, key: ValueKey | None) -> Author:
-    """Return the author with the hashes of its query moved into `sealed`."""
+    """Return the author with the hashes of its query moved into `sealed`. A temporary key drops them."""
     query = author.query
     if key is None or query is None or query.sealed:
         return author
-    return replace(author, query=replace(query, **_QUERY, sealed=_seal(key, (query, _QUERY))))
+    public = replace(query, **_QUERY)
+    if key.is_temporary:
+        return replace(author, query=public)
+    return replace(author, query=replace(public, sealed=_seal(key, (query, _QUERY))))
 
 
 def unseal_query(author: Author, key: ValueKey | None) -> Author:

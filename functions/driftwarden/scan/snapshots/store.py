@@ -134,13 +134,13 @@ class PendingSnapshot:
     problem: str
     notices: Sequence[Notice]
 
-    def save(self, *, is_partial: bool = False, during_deploy: bool = False) -> SavedSnapshot:
-        """Save the snapshot if it changed. If another scan has replaced it, that version is kept.
+    def save(self, *, is_partial: bool = False, keeps_values: bool = False) -> SavedSnapshot:
+        """Save the snapshot if it changed. It never replaces what a later scan has saved.
 
         A partial scan creates no first snapshot, because it has not seen the other resources' secrets.
         Nothing is saved either if the finding history could not be read, because the snapshot might then
-        expect the edited value of an open finding. During a deploy, the live values are not final, so only a
-        new HMAC key is saved, with which the next scan can verify this scan's hashes.
+        expect the edited value of an open finding. With `keeps_values`, as during a deploy, only a new HMAC
+        key is saved, with which the next scan can verify this scan's hashes.
         """
         memory = self.memory
         loaded = memory.objects.loaded
@@ -149,13 +149,12 @@ class PendingSnapshot:
         saved = None
         is_key_saved = False
         try:
-            if self.snapshot and during_deploy and loaded and memory.key.is_new:
-                memory.objects.save(loaded.model_copy(update=key))
-                is_key_saved = True
-            elif self.snapshot and memory.history and not (during_deploy or is_missing):
-                saved = self.snapshot.model_copy(update=key)
-                memory.objects.save(saved)
-                is_key_saved = True
+            if self.snapshot and keeps_values and loaded and memory.key.is_new:
+                is_key_saved = memory.objects.save(loaded.model_copy(update=key))
+            elif self.snapshot and memory.history and not (keeps_values or is_missing):
+                snapshot = self.snapshot.model_copy(update=key)
+                if is_key_saved := memory.objects.save(snapshot):
+                    saved = snapshot
         except PublishError as error:
             # A conflict proves that the object exists. A request that failed (the cause) proves nothing.
             reason = f"{_DELETED_OR_DENIED} {error}" if memory.missing_id and error.__cause__ else str(error)

@@ -2,12 +2,13 @@
 
 A position is a property with one of a few names that the schema leaves open (a map, a list of pairs, or a
 text), or one that botocore marks as sensitive. `Environment` is therefore one in ECS, but not in CodeBuild.
+*Prose* is a position too: a resource's own description or comment, and the payloads in a state machine.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
@@ -43,12 +44,27 @@ _OTHER_PATHS: Final = {
 """Scripts and arguments whose names mean something else in other types."""
 _OWN_OPTIONS: Final = (":application:environment", ":parameter", ":customoption")
 """The ends of the Beanstalk namespaces that hold the application's variables."""
+_DESCRIPTION: Final = re.compile(r"(?i)\w*(?:description|comment|notes)|groupdesc")
+_STATE_MACHINES: Final = ("AWS::StepFunctions::StateMachine", "AWS::Serverless::StateMachine")
+_DEFINITIONS: Final = ("Definition", "DefinitionString")
+_PAYLOADS: Final = frozenset(
+    {
+        *("Arguments", "Assign", "BatchInput", "Cause", "Comment", "ItemSelector", "Items", "Output"),
+        *("Parameters", "Result", "ResultSelector"),
+    }
+)
+"""The fields of the Amazon States Language that have data or prose, and do not control the flow."""
+_PATH: Final = r"(?:\.[\w-]+|\[[\d*]+\])*"
+_JSON_PATH: Final = re.compile(rf"\$(?:\$|\w*){_PATH}")
+_JSONATA_PATH: Final = re.compile(rf"\{{%\s*\$\w+{_PATH}\s*%\}}")
 _MAX_DEPTH: Final = 10
 
 
 @lru_cache(maxsize=4096)
 def is_free_text(resource_type: str, path: PropertyPath) -> bool:
     """Return whether the scalar at a path is free text. In `path`, each list element is an index."""
+    if _is_prose(resource_type, path):
+        return True
     names = tuple(step for step in path if isinstance(step, str))
     for marked in (*list_sensitive_paths(resource_type), *_OTHER_PATHS.get(resource_type, ())):
         if names[: len(marked)] == marked:  # The API's map can be a list of pairs in a template.
@@ -69,6 +85,38 @@ def is_free_text(resource_type: str, path: PropertyPath) -> bool:
             return True
         if _TEXT.fullmatch(step) and not shape.element.properties:
             return True
+    return False
+
+
+def is_definition(resource_type: str, path: PropertyPath) -> bool:
+    """Return whether a path is that of a state machine's whole definition, which can be a JSON text."""
+    return resource_type in _STATE_MACHINES and len(path) == 1 and path[0] in _DEFINITIONS
+
+
+def selects_data(resource_type: str, path: PropertyPath, value: Any) -> bool:
+    """Match a value in a state's payload that only says where data is, such as `$.order.id`."""
+    if not (isinstance(value, str) and is_definition(resource_type, path[:1])):
+        return False
+    pattern = _JSON_PATH if str(path[-1]).endswith(".$") else _JSONATA_PATH
+    return bool(pattern.fullmatch(value))
+
+
+def _is_prose(resource_type: str, path: PropertyPath) -> bool:
+    if is_definition(resource_type, path[:1]):
+        return len(path) == 1 or _is_payload(path[1:])
+    if "SecurityGroup" in resource_type:
+        return False  # On-call judges an open port by its description.
+    # In a list, it describes an element, such as an entry of a prefix list.
+    is_own = all(isinstance(step, str) and not step.lower().endswith("tags") for step in path[:-1])
+    return is_own and bool(path) and bool(_DESCRIPTION.fullmatch(str(path[-1])))
+
+
+def _is_payload(steps: PropertyPath) -> bool:
+    is_state_name = False
+    for step in steps:
+        if step in _PAYLOADS and not is_state_name:
+            return True
+        is_state_name = step == "States" and not is_state_name
     return False
 
 
@@ -97,15 +145,24 @@ def to_position(resource_type: str, path: PropertyPath) -> PropertyPath:
 @lru_cache(maxsize=4096)
 def has_free_text(resource_type: str, name: str) -> bool:
     """Return whether the schema has a position anywhere in a top-level property."""
+    return _has_position(resource_type, name, is_free_text)
 
+
+@lru_cache(maxsize=4096)
+def has_prose(resource_type: str, name: str) -> bool:
+    """Like `has_free_text`, for prose alone."""
+    return _has_position(resource_type, name, _is_prose)
+
+
+def _has_position(resource_type: str, name: str, matches: Callable[[str, PropertyPath], bool]) -> bool:
     def search(shape: Shape, path: PropertyPath) -> bool:
         if "array" in shape.json_types:
             return len(path) < _MAX_DEPTH and search(shape.element, (*path, 0))
         if shape.properties:
             names = shape.properties if len(path) < _MAX_DEPTH else ()
             return any(search(shape.get_field(key), (*path, key)) for key in names)
-        is_map = shape.json_types != ("string",) and is_free_text(resource_type, (*path, "key"))
-        return is_map or is_free_text(resource_type, path)
+        is_map = shape.json_types != ("string",) and matches(resource_type, (*path, "key"))
+        return is_map or matches(resource_type, path)
 
     return search(_get_root(resource_type).get_field(name), (name,))
 

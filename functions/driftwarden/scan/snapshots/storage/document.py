@@ -303,6 +303,7 @@ class StackSnapshot(VersionedModel):
     has keyed hashes of the stack's secrets, the most recent first, so that they stay masked wherever they
     appear. `deleted_id` is the id of the deleted snapshot that this snapshot replaced, if any.
     `unconverted` names the resources whose hashes of secrets a migration had to drop, until a scan says so.
+    `read_at` is when the scan that saved it began to read (see `format_precise_timestamp`).
     """
 
     schema_version: Literal[2] = 2
@@ -313,6 +314,7 @@ class StackSnapshot(VersionedModel):
     encrypted_key: EncryptedKey = ""
     secrets: SecretHashList = ()
     unconverted: tuple[str, ...] = ()
+    read_at: str = ""
     resources: dict[str, ResourceSnapshot]
 
     def to_json_bytes(self) -> bytes:

@@ -235,7 +235,7 @@ class TestStore:
     def test_no_values_are_saved_during_a_deploy(self, stored: Any) -> None:
         bucket = fill_bucket(stored)
         before = dict(bucket.objects)
-        run_store(bucket, Scan({}, {"Setting": 1}), during_deploy=True)
+        run_store(bucket, Scan({}, {"Setting": 1}), keeps_values=True)
         assert bucket.objects == before
 
     def test_nothing_is_saved_without_the_history(self) -> None:
