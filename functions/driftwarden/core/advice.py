@@ -44,7 +44,7 @@ ADD_SUBSCRIBER: Final = (
     "Subscribe to the topic, or paste the link of the confirmation email into the SNS console."
 )
 _PLAIN_FIRST_WORD: Final = re.compile(r"^(?!cdkd)[a-z]+(?=[ ,']|$)")
-_REMOVE_AND_ADD: Final = "Remove it from the template or CDK app and deploy, then add it back and deploy"
+REMOVE_AND_ADD: Final = "Remove it from the template or CDK app and deploy, then add it back and deploy"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +55,8 @@ class SourceAdvice:
         options: CLI arguments that select the source.
         left_alone: Why a revert keeps the live values that the template omits.
         omitted_value: What such a value is called.
-        recreate: How to recreate a deleted resource. `{stack}` is the stack's name.
+        recreate_by_path: A shorter way than `REMOVE_AND_ADD` to recreate the deleted resources of a top-level
+            `{stack}`, given their construct `{paths}`.
         account_commands: The commands that need a role in the stack's own account.
         replace: What to do about a value that a revert cannot write.
         accept_prompt: Asks whether to accept `{values}`, such as `2 values`, of `{stack}`.
@@ -65,9 +66,7 @@ class SourceAdvice:
     options: tuple[str, ...] = ()
     left_alone: str
     omitted_value: str
-    recreate: str = _REMOVE_AND_ADD
-    # `cdkd orphan` looks up construct paths in the templates of top-level stacks only.
-    recreate_nested: str = _REMOVE_AND_ADD
+    recreate_by_path: str = ""
     account_commands: tuple[str, ...]
     replace: str
     accept_prompt: str
@@ -78,8 +77,7 @@ SOURCE_ADVICE: Final = {
     SourceKind.CDKD: SourceAdvice(
         left_alone="this resource has no observed-capture baseline",
         omitted_value="AWS-authored value",  # cdkd documents this line.
-        recreate="In the CDK app, run `cdkd orphan {stack}/CONSTRUCT_PATH` (the whole argument is the "
-        "resource's aws:cdk:path), then `cdkd deploy {stack}`",
+        recreate_by_path="In the CDK app, run `cdkd orphan {paths}`, then `cdkd deploy {stack}`",
         account_commands=("drift", "accept", "ignore"),
         replace="change the property in the template and run `cdkd deploy --replace`, which may recreate the "
         "resource without its data, so back the data up first",

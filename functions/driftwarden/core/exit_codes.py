@@ -41,7 +41,9 @@ def compute_exit_code(reports: Iterable[StackReport], fail_on: SeverityLevel | N
         policy = replace(report.policy, fail_on=fail_on or report.policy.fail_on)
         if any(counts_as_drift(finding, policy) for finding in report.findings):
             return DRIFTED
-        if report.is_unsettled or any(map(is_incomplete, report.resources)):
+        if any(resource.lacks_state for resource in report.resources):
+            return DRIFTED
+        if report.is_unsettled or any(item.lacks_capture or is_incomplete(item) for item in report.resources):
             incomplete = True
     if incomplete:
         return INCOMPLETE
@@ -80,7 +82,7 @@ def has_own_gap(resource: ResourceResult) -> bool:
 def is_fully_compared(resource: ResourceResult) -> bool:
     """Return whether a resource was read and has no gap of any kind."""
     is_read = resource.outcome in (Outcome.CLEAN, Outcome.DRIFTED, Outcome.DELETED)
-    return is_read and not (resource.cause or resource.gaps)
+    return is_read and not (resource.cause or resource.gaps or resource.lacks_capture)
 
 
 def is_checked(resource: ResourceResult) -> bool:

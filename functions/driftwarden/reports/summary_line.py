@@ -60,6 +60,8 @@ def _build_verdict(report: StackReport) -> tuple[str, Style]:
         counts.append(f"{format_length(drifted, 'resource')} drifted")
     if deleted := filter_by_outcome(report, Outcome.DELETED):
         counts.append(f"{len(deleted)} deleted")
+    if missing := [resource for resource in report.resources if resource.lacks_state]:
+        counts.append(f"state record missing for {format_length(missing, 'nested stack')}")
     if counts:
         return ", ".join(counts), "bad"
 
@@ -88,7 +90,8 @@ def _is_compared(resource: ResourceResult) -> bool:
 
 
 def _has_gap(resource: ResourceResult) -> bool:
-    return bool(resource.gaps or resource.cause) or resource.outcome is Outcome.NOT_SUPPORTED
+    is_partial = bool(resource.gaps or resource.cause or resource.lacks_capture)
+    return is_partial or resource.outcome is Outcome.NOT_SUPPORTED
 
 
 def format_stack(report: StackReport) -> str:
@@ -101,7 +104,7 @@ def format_stack(report: StackReport) -> str:
 
 def format_coverage(report: StackReport) -> str:
     """Format `5 resources checked` or `1 of 3 resources fully checked (2 only partially compared)`."""
-    partly = [r for r in report.resources if r.cause or (r.gaps and not is_checked(r))]
+    partly = [r for r in report.resources if r.cause or r.lacks_capture or (r.gaps and not is_checked(r))]
     unsupported = filter_by_outcome(report, Outcome.NOT_SUPPORTED)
     skipped = filter_by_outcome(report, Outcome.SKIPPED)
     attempted = [r for r in report.resources if r.outcome not in (Outcome.NOT_SUPPORTED, Outcome.SKIPPED)]

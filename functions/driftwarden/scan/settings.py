@@ -32,6 +32,8 @@ class ScanSettings:
         strict: Whether template mismatches count as drift.
         follows_cdkd: Whether a value accepted into cdkd's state stays expected, as for `cdkd drift`,
             although the template has another.
+        counts_unset_values: Whether what `cdkd drift` counts is drift too (see `evaluate/cdkd_outcomes.py`).
+        notes_missing_records: Whether a missed capture or a missing nested state decides the exit code.
         removes_additions: Whether the caller removes additions. A list that holds them is then not drift.
         includes_unsettled: Whether a difference in an unsettled property is a finding instead of a gap.
         keeps_details: Whether the caller also uses the values that did not change, as a revert does. The scan
@@ -51,6 +53,8 @@ class ScanSettings:
     undeclared: UndeclaredMode = "report"
     strict: bool
     follows_cdkd: bool = False
+    counts_unset_values: bool = False
+    notes_missing_records: bool = False
     removes_additions: bool = False
     includes_unsettled: bool = False
     keeps_details: bool = False

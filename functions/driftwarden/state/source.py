@@ -23,7 +23,8 @@ DocumentEdit: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """Returns an edited copy of a cdkd state document."""
 
 _MISSING_CHILD: Final = {
-    SourceKind.CDKD: "the nested stack has no state; restore the previous S3 version of its state file",
+    SourceKind.CDKD: "the nested stack's state record is missing, but its resources may still be live; "
+    "restore the previous S3 version of its state file",
     SourceKind.CLOUDFORMATION: "the nested stack was deleted; remove it from this template and deploy",
 }
 

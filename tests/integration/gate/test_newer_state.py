@@ -12,7 +12,7 @@ STATE = {"Bucket": "state", "Key": "cdkd/Shop/us-east-1/state.json"}
 
 def test_gate_keeps_unsettled_values_and_never_writes_the_state(gate: GateHarness) -> None:
     s3 = gate.harness.s3
-    state = json.load(s3.get_object(**STATE)["Body"]) | {"version": 19, "minReaderVersion": 18}
+    state = json.load(s3.get_object(**STATE)["Body"]) | {"version": 20, "minReaderVersion": 18}
     other = next(name for name in gate.queues if name != "Orders")
     state["resources"][other]["unsettledProperties"] = ["VisibilityTimeout"]
     etag = s3.put_object(**STATE, Body=json.dumps(state))["ETag"]

@@ -53,7 +53,7 @@ def drop_ambiguous_attachments(
     For example, the captured `Roles` of a managed policy also has the roles whose boundary it is. Three
     kinds of role are therefore not expected:
 
-    - The policy is the role's boundary now. If it is attached too, that is reported as undeclared.
+    - The role was deleted, or the policy is its boundary now. If it is attached too, that is undeclared.
     - The role is no longer listed, and its own resource in the stack names the policy. That resource reports
       the loss itself, and its revert knows what to put back.
     - The role is no longer listed, and belongs to another stack, whose update may have detached the policy.

@@ -18,13 +18,14 @@ class ComparisonContext:
     """The stack, account and region of the resources being compared.
 
     `siblings` maps logical ids to all resources of the stack, including the one being compared. Failed
-    resources explain no live value, so `by_type` omits them.
+    resources explain no live value, so `by_type` omits them. It has the `leftovers` (see `StackState`).
     """
 
     region: str
     account_id: str | None
     stack: str = ""
     siblings: Mapping[str, ResourceState]
+    leftovers: Sequence[ResourceState] = ()
     other_stacks: OtherStacks = NO_OTHER_STACKS
     ignore_undeclared: bool = False
     """The caller discards undeclared values, so other stacks need not be read to explain them."""
@@ -34,7 +35,7 @@ class ComparisonContext:
 
     def __post_init__(self) -> None:
         deployed = (record for record in self.siblings.values() if record.is_deployed.is_yes)
-        object.__setattr__(self, "by_type", group_by(deployed, get_lookup_type))
+        object.__setattr__(self, "by_type", group_by([*deployed, *self.leftovers], get_lookup_type))
 
     def find_by_type(self, *type_names: str) -> Iterator[ResourceState]:
         """Iterate over the stack's resources of the given types."""
@@ -42,7 +43,7 @@ class ComparisonContext:
 
     def isolate(self, record: ResourceState) -> ComparisonContext:
         """Return a stack with only this resource, as if it were deployed."""
-        return replace(self, siblings={"": replace(record, is_deployed=YES)})
+        return replace(self, siblings={"": replace(record, is_deployed=YES)}, leftovers=())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

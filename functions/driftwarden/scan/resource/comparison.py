@@ -32,6 +32,7 @@ from driftwarden.scan.resource.current_outputs import confirm_outputs
 from driftwarden.scan.resource.expansion import expand_record
 from driftwarden.scan.resource.expected import ExpectedState, ExpectedStateBuilder
 from driftwarden.scan.resource.inherited_tags import add_present_tags
+from driftwarden.scan.resource.late_updates import update_early_capture
 from driftwarden.scan.resource.pending import exclude_pending
 from driftwarden.scan.resource.result import (
     ComparedResource,
@@ -89,7 +90,9 @@ def prepare_comparison(
     read_context.record = confirm_outputs(record, live, scope.context, resolve)
     record, dropped = drop_unread_fields(read_context, live)
     record = add_present_tags(record, read_context.inherited_tags or {}, live)
-    if dropped or record.current_outputs or read_context.inherited_tags:
+    early = record
+    record = update_early_capture(early, live, scope.context)
+    if dropped or record.current_outputs or read_context.inherited_tags or record is not early:
         resolved = resolve(record)
     if read_release_time := read_context.spec.read_release_time:
         record = replace(record, released_at=read_release_time(read_context))

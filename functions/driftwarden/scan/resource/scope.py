@@ -39,6 +39,7 @@ class StackScope:
     context: ComparisonContext
     policy: DriftPolicy
     accepted_captures: Mapping[str, Sequence[PropertyPath]] = field(default_factory=dict)
+    counts_unset_values: bool = False
     records_decisions: bool = False
     list_members: Callable[[str], Collection[str]] = lambda _: ()
     trusted_accounts: Collection[str] = ()

@@ -36,7 +36,8 @@ def split_secret(secret: str, name: str) -> set[str]:
             parts.add(part)
             if len(parts) >= _MAX_PARTS:
                 break
-    return parts
+    # A parameter drops the whitespace around a value, such as a secret's final line break.
+    return parts | {part.strip() for part in parts if part.strip()}
 
 
 def _iter_json_parts(value: Any, name: str, depth: int) -> Iterator[str]:

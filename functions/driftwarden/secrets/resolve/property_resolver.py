@@ -29,6 +29,7 @@ from driftwarden.core.model import (
     UNKNOWN,
     NotComparedCause,
     PropertyPath,
+    Provenance,
     ResourceState,
     SecretText,
     UnknownValue,
@@ -47,6 +48,7 @@ from driftwarden.secrets.resolve.substitutions import SubstitutedProperties
 from driftwarden.secrets.text.embedded import parse_json_document
 from driftwarden.secrets.text.references import MASK, REFERENCE_PATTERN
 
+_PARAMETER_WHITESPACE: Final = "\t\n\r "
 _UNQUOTED_SECRET: Final = UnresolvedReference(
     cause=NotComparedCause.UNRESOLVED_TOKEN,
     reason="the definition uses a secret as a number, boolean or object, and only secret texts are compared",
@@ -93,6 +95,7 @@ class PropertyResolver:
         self.masked: list[PropertyPath] = []
         self._is_from_cdkd = not record.source_id
         self._type = record.resource_type
+        self._provenance = record.provenance
         self._no_echo_paths = frozenset(_iter_no_echo_paths(record))
         self._casefolded_no_echo_paths = frozenset(map(casefold_path, self._no_echo_paths))
         self._resolutions = resolutions
@@ -256,8 +259,22 @@ class PropertyResolver:
         if len(values) < len(resolutions):
             return None
         parts = iter(values)
-        text = REFERENCE_PATTERN.sub(lambda _: next(parts).text, raw)
+        text = REFERENCE_PATTERN.sub(lambda token: self._trim(next(parts).text, token[0], path), raw)
         return _ResolvedText(text, is_secret=any(value.secret for value in values))
+
+    def _trim(self, text: str, token: str, path: PropertyPath) -> str:
+        """Return a token's value as cdkd sent it. A nested stack's parameter drops whitespace at the ends."""
+        trims = self._provenance.get(token, Provenance()).trims
+        steps = tuple(map(str, path))
+        ends = {end for use, end in trims if steps[: len(use)] == use}
+        # AWS can return the value at another path than the template's, as in a reordered list.
+        ends = ends or {end for _, end in trims}
+        trimmed = text
+        if ends and ends <= {"lead", "both"}:
+            trimmed = trimmed.lstrip(_PARAMETER_WHITESPACE)
+        if ends and ends <= {"trail", "both"}:
+            trimmed = trimmed.rstrip(_PARAMETER_WHITESPACE)
+        return trimmed or text
 
 
 def _parse_if_unquoted(raw: str, text: str) -> Any:

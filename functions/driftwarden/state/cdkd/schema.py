@@ -1,12 +1,13 @@
-"""Parser for versions 1 to 18 of cdkd's state format.
+"""Parser for versions 1 to 19 of cdkd's state format.
 
 The models are only used for reading. Writes modify the parsed JSON document, which preserves unknown fields.
+`fields.py` says why the models omit the other fields.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Annotated, Any, Final, TypeAlias, TypeVar
+from typing import Annotated, Any, Final, Literal, TypeAlias, TypeVar
 
 import orjson
 from pydantic import (
@@ -20,11 +21,12 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 
 from driftwarden.core.errors import StateError, StateUnreadable
-from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted
+from driftwarden.core.formatting.names import format_s3_uri, format_stack_name, format_untrusted, join_names
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import (
     REGION_PATTERN,
     RETAIN_POLICIES,
+    CaptureNotes,
     NotComparedCause,
     Provenance,
     ResourceState,
@@ -33,9 +35,10 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.public_ids import SUBSCRIPTION_TYPE, to_public_id, to_public_path
 from driftwarden.core.stacks import SourceKind, StackRef, StateOrigin
+from driftwarden.resources.spec.sdk_calls import get_lookup_type
 from driftwarden.secrets.output.declaration_hashes import hash_value
 
-NEWEST_VERSION: Final = 18
+NEWEST_VERSION: Final = 19
 
 UNKNOWN_REGION: Final = "unknown"
 """Placeholder in `foreign_regions` for a region that malformed or unreadable state does not reveal."""
@@ -47,6 +50,8 @@ _REPAIR_HINT: Final = "Restore an earlier version of the object from the S3 vers
 
 _MAX_PLAUSIBLE_VERSION: Final = 1000
 """Larger numbers are not echoed in messages, because they could be arbitrary data."""
+
+_MAX_NAMES: Final = 5
 
 T = TypeVar("T")
 
@@ -67,6 +72,7 @@ Lenient: TypeAlias = Annotated[T | None, _default_to(None)]
 """A field that is None if it is invalid, so that the rest of the state stays readable."""
 Segment: TypeAlias = str | Annotated[int, Field(ge=0)]
 LeafPath: TypeAlias = Annotated[list[Segment], Field(min_length=1)]
+Names: TypeAlias = Lenient[list[Lenient[str]]]
 
 
 class StateModel(BaseModel):
@@ -82,6 +88,32 @@ class ProvenanceEntry(StateModel):
 
     region: Lenient[Annotated[str, Field(pattern=f"^{REGION_PATTERN}$")]] = None
     versions: Lenient[list[str]] = None
+    trimmed_at: Lenient[dict[str, Lenient[Literal["lead", "trail", "both"]]]] = None
+
+    def to_provenance(self, token: str, properties: Mapping[str, Any]) -> Provenance:
+        trims: dict[tuple[str, ...], str] = {}
+        if self.trimmed_at:
+            trims = dict.fromkeys(_iter_uses(token, properties, ()), "")
+            for pointer, end in self.trimmed_at.items():
+                match [step.replace("~1", "/").replace("~0", "~") for step in pointer.split("/")]:
+                    case ["", "properties" | "observedProperties", *path] if end:
+                        trims[tuple(path)] = end
+        return Provenance(self.region or "", tuple(self.versions or ()), tuple(trims.items()))
+
+
+def _iter_uses(token: str, value: Any, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
+    if isinstance(value, str) and token in value:
+        yield path
+    elif isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from _iter_uses(token, item, (*path, key))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _iter_uses(token, item, (*path, str(index)))
+
+
+def _to_names(*lists: list[str | None] | None) -> tuple[str, ...]:
+    return tuple(name for names in lists for name in names or () if name)
 
 
 class ResourceRow(StateModel):
@@ -100,7 +132,16 @@ class ResourceRow(StateModel):
     deletion_policy: Lenient[str] = None
     construct_path: Lenient[str] = None
     reference_provenance: Lenient[dict[str, Lenient[ProvenanceEntry]]] = None
-    unsettled_properties: Lenient[list[Lenient[str]]] = None
+    unsettled_properties: Names = None
+    unsettled_replaced_keys: Names = None
+    observed_capture_missed: Any = None
+    cc_unset_keys_at_capture: Names = None
+    unread_keys_at_capture: Names = None
+    accepted_removed_keys: Names = None
+    undeclared_written_keys: Names = None
+    cc_removal_shown_keys: Names = None
+    sdk_removal_shown_keys: Names = None
+    sent_unshown_keys: Names = None
 
     def to_resource_state(self, logical_id: str, stack_instance_id: str) -> ResourceState:
         return ResourceState(
@@ -118,13 +159,42 @@ class ResourceRow(StateModel):
             is_retained=self.deletion_policy in RETAIN_POLICIES,
             construct_path=to_public_path(self.construct_path or "", logical_id),
             provenance={
-                token: Provenance(entry.region or "", tuple(entry.versions or ()))
+                token: entry.to_provenance(token, self.properties)
                 for token, entry in (self.reference_provenance or {}).items()
                 if entry
             },
-            unsettled=tuple(filter(None, self.unsettled_properties or ())),
+            unsettled=_to_names(self.unsettled_properties),
+            capture_notes=self._build_capture_notes(),
             stack_instance_id=stack_instance_id,
         )
+
+    def _build_capture_notes(self) -> CaptureNotes:
+        unset = None
+        if self.cc_unset_keys_at_capture is not None:
+            unset = _to_names(self.cc_unset_keys_at_capture)
+        removed = _to_names(self.cc_removal_shown_keys, self.sdk_removal_shown_keys)
+        unsettled = _to_names(self.unsettled_properties)
+        return CaptureNotes(
+            is_missed=self.observed_capture_missed is True and self.observed_properties is None,
+            unset=unset,
+            uncaptured=_to_names(self.unread_keys_at_capture, self.accepted_removed_keys),
+            written_by_others=_to_names(self.undeclared_written_keys),
+            removed=tuple(name for name in removed if name not in self.properties),
+            unshown=_to_names(self.sent_unshown_keys),
+            # An older cdkd clears only `unsettledProperties`.
+            replaced=tuple(name for name in _to_names(self.unsettled_replaced_keys) if name in unsettled),
+        )
+
+
+class LeftoverEntry(StateModel):
+    """One entry of `supersededResources` or `orphans`."""
+
+    logical_id: str
+    state: ResourceRow
+
+
+LeftoverEntries: TypeAlias = Annotated[list[Lenient[LeftoverEntry]] | None, _default_to([None])]
+"""An invalid list counts as one malformed entry."""
 
 
 class CrossStackRead(StateModel):
@@ -148,6 +218,14 @@ class StackBody(StateModel):
     parent_region: Lenient[str] = None
     stack_instance_id: Lenient[str] = None
     pending_moves_out: Any = None
+    destroy_unsettled: Any = None
+    superseded_resources: LeftoverEntries = None
+    orphans: LeftoverEntries = None
+
+    @property
+    def leftover_entries(self) -> list[LeftoverEntry | None]:
+        """The resources that cdkd keeps outside `resources`. A malformed entry is None."""
+        return [*(self.superseded_resources or ()), *(self.orphans or ())]
 
     def get_source_regions(self) -> frozenset[str]:
         """Return the regions from which the stack reads outputs or exports."""
@@ -198,16 +276,45 @@ def read_document(document: Mapping[str, Any], ref: StackRef, origin: StateOrigi
     if body.stack_instance_id:
         origin = replace(origin, instance_hash=hash_value(body.stack_instance_id))
     version = document.get("version", 1)
+    leftovers = tuple(_iter_leftovers(body))
     return StackState(
         ref=ref,
         version=version,
         records=records,
         origin=origin,
         unreadable=unreadable,
+        leftovers=leftovers,
         parent=body.get_parent(ref.region),
         foreign_regions=body.get_source_regions() - {ref.region},
-        warnings=tuple(_iter_warnings(body, ref, version)),
+        warnings=(*_iter_warnings(body, ref, version), *_iter_coverage_warnings(records, leftovers)),
     )
+
+
+def list_newer_types(body: bytes) -> frozenset[str] | None:
+    """Return the types of all resources in a state that is only too new. None if one is unknown."""
+    try:
+        document = orjson.loads(body)
+        stack = StackBody.model_validate(document)
+    except ValueError:
+        return None
+    version = document.get("version")
+    if type(version) is not int or not NEWEST_VERSION < version < _MAX_PLAUSIBLE_VERSION:
+        return None
+    records, unreadable = _parse_resources(stack.resources, "")
+    types = {get_lookup_type(record) for record in (*records.values(), *_iter_leftovers(stack))}
+    types |= {row.resource_type for row in unreadable}
+    # Only its properties show what a custom resource calls.
+    is_unclear = any(row.resource_type.startswith("Custom::") for row in unreadable)
+    if "" in types or is_unclear or None in stack.leftover_entries:
+        return None
+    return frozenset(types)
+
+
+def _iter_leftovers(body: StackBody) -> Iterator[ResourceState]:
+    """Number the ids, because the resource that replaced a leftover has the same one."""
+    for number, entry in enumerate(filter(None, body.leftover_entries), 1):
+        logical_id = to_public_id(entry.logical_id, entry.state.resource_type)
+        yield entry.state.to_resource_state(f"{logical_id} (copy {number})", "")
 
 
 def check_version_writable(state: StackState) -> None:
@@ -247,6 +354,21 @@ def _iter_warnings(body: StackBody, ref: StackRef, version: int) -> Iterator[str
         yield f"The state is newer than version {NEWEST_VERSION}, so it is read-only. Upgrade Driftwarden."
     if body.pending_moves_out:
         yield "`cdkd refactor` did not finish, so another stack may now deploy some resources. Run it again."
+    if body.destroy_unsettled:
+        yield "cdkd did not finish deleting resources, so it may have deleted those that are missing."
+
+
+def _iter_coverage_warnings(
+    records: Mapping[str, ResourceState], leftovers: Sequence[ResourceState]
+) -> Iterator[str]:
+    if missed := [name for name, record in records.items() if record.capture_notes.is_missed]:
+        yield (
+            f"cdkd failed to record the live values of {join_names(missed, _MAX_NAMES)}, so the template is "
+            "compared instead. To record them, deploy again or run `cdkd state refresh-observed`."
+        )
+    if leftovers:
+        names = join_names([record.logical_id for record in leftovers], _MAX_NAMES)
+        yield f"Not compared, because cdkd keeps them only after a replacement or a rollback: {names}."
 
 
 def _parse_resources(

@@ -70,13 +70,13 @@ class StackIndex:
         """Return whether `list_resources` needs no request for these arguments."""
         return all((name, excluded, wanted_id) in self._answered_queries for name in type_names)
 
-    def list_failures(self, excluded: StackRef) -> dict[str, str]:
+    def list_failures(self, excluded: StackRef, type_names: Collection[str] = ()) -> dict[str, str]:
         """Return why stacks could not be checked so far, by ARN or state URI. See also `LISTING_KEY`."""
         with self._lock:
             self._load((), excluded)
             if self.listing_error:
                 return {LISTING_KEY: str(self.listing_error)}
-            return self._get_summaries().list_failures(excluded)
+            return self._get_summaries().list_failures(excluded, type_names)
 
     def list_postponed(self) -> list[str]:
         """Return why stacks were skipped so far that a retry may read. Makes no request."""

@@ -51,6 +51,7 @@ class _StoredStack(LenientModel):
     revision: str
     expires_at: float | None
     failure: str
+    unread_types: frozenset[str] | None = None
     by_type: dict[str, list[ResourceRow] | None]
     undeployed: dict[str, str] = Field(default={})
 
@@ -88,6 +89,7 @@ def _to_declarations(stack: _StoredStack) -> StackDeclarations:
         revision=stack.revision,
         expires_at=stack.expires_at or math.inf,  # orjson writes infinity as null.
         failure=stack.failure,
+        unread_types=stack.unread_types,
         by_type={name: _compress_rows(rows) for name, rows in stack.by_type.items()},
         undeployed={name: Answer.unknown(reason) for name, reason in stack.undeployed.items()},
     )
@@ -108,12 +110,16 @@ def _build_line(key: str, stack: StackDeclarations, requested_types: set[str]) -
         else:
             by_type[name] = NOT_LOADED
 
+    unread_types = None
+    if stack.unread_types is not None:
+        unread_types = sorted(stack.unread_types)
     return {
         "key": key,
         "ref": stack.ref,
         "revision": stack.revision,
         "expiresAt": stack.expires_at,
         "failure": stack.failure,
+        "unreadTypes": unread_types,
         "byType": by_type,
         "undeployed": {name: answer.reason for name, answer in stack.undeployed.items()},
     }

@@ -251,7 +251,7 @@ class _IndexedStacks(OtherStacks):
         if self.lookup.bucket_error:
             problems.append(str(self.lookup.bucket_error))
         for index in indexes.list_all() + self._load_remote(cross_region_types):
-            if failures := index.list_failures(self.ref):
+            if failures := index.list_failures(self.ref, type_names):
                 problems.append(_format_failures(failures))
         if problems:
             return Answer.unknown(" ".join(problems))

@@ -148,7 +148,7 @@ class StackSummaries:
         self, type_names: Collection[str], wanted_id: str, excluded: StackRef
     ) -> Iterator[StackRef]:
         """Yield the unreadable stacks, except those whose resource lists rule out such a resource."""
-        for key in self.list_failures(excluded):
+        for key in self.list_failures(excluded, type_names):
             stack = self._content.stacks.get(key)
             if stack is None or stack.failure:
                 yield (stack or self.listed[key]).ref
@@ -158,12 +158,13 @@ class StackSummaries:
             ):
                 yield stack.ref
 
-    def list_failures(self, excluded: StackRef) -> dict[str, str]:
-        """Return why stacks other than `excluded` are unreadable, by key."""
+    def list_failures(self, excluded: StackRef, type_names: Collection[str]) -> dict[str, str]:
+        """Return why stacks other than `excluded` are unreadable, by key, unless they lack these types."""
         if not (self._failures or any(stack.failure for stack in self._content.stacks.values())):
             return {}  # A plan asks for each of its resources.
         stacks = self.get_loaded()
-        failures = {key: stack.failure for key, stack in stacks.items()} | self._failures
+        failures = {key: stack.failure for key, stack in stacks.items() if stack.may_hide(type_names)}
+        failures |= self._failures
         return {
             key: failures[key]
             for key, listed in self.listed.items()

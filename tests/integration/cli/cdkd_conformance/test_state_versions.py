@@ -1,4 +1,4 @@
-"""What versions 12 to 18 of cdkd's state add, and states that are newer still."""
+"""What versions 12 to 19 of cdkd's state add, and states that are newer still."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def test_version_14_difference_in_an_unsettled_property_is_a_gap(account: Accoun
     )
     result = account.drift()
     assert result.status == 2
-    assert "DelaySeconds: a failed stack update may have changed this value" in result.out
+    assert "DelaySeconds: a failed or unconfirmed stack update may have changed this value" in result.out
 
     boto3.client("sqs").set_queue_attributes(QueueUrl=row["physicalId"], Attributes={"DelaySeconds": "5"})
     assert account.drift().status == 0
@@ -166,13 +166,13 @@ def test_unfinished_refactor_is_scanned_with_a_warning(account: Account) -> None
 
 def test_newer_state_with_a_known_min_reader_version_is_scanned_but_never_written(account: Account) -> None:
     row = create_edited_queue(unsettledProperties=["DelaySeconds"])
-    put_state({"Queue": row}, version=19, minReaderVersion=17)
+    put_state({"Queue": row}, version=20, minReaderVersion=17)
     before = get_state()
     assert list_changes(account) == ["VisibilityTimeout"]
 
     refused = account.drift("--accept", "-y")
     assert (refused.status, account.writes) == (1, [])
-    assert "newer than version 18, so it was not written" in refused.err
+    assert "newer than version 19, so it was not written" in refused.err
 
     expiring = ("--expires", "2099-01-01", "--only", "Queue:VisibilityTimeout")
     assert account.drift("--accept", "-y", *expiring).status == 0

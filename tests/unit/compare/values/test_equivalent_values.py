@@ -278,7 +278,7 @@ def test_service_completed_document_is_compared_by_declared_keys(
     template, after = ({"ReplicationTaskSettings": text} for text in (TASK_SETTINGS, live))
     assert bool(diff("AWS::DMS::ReplicationTask", template, after).changes) is drifted
     observed = diff("AWS::DMS::ReplicationTask", template, after, observed=template)
-    assert observed.changes
+    assert bool(observed.changes) is drifted
 
 
 def test_waf_header_name_ignores_case(diff: Diff) -> None:

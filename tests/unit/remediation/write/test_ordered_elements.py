@@ -46,5 +46,5 @@ def test_accepted_layer_gets_its_live_position_in_the_state() -> None:
     row = {"observedProperties": build_layers("b:1")}
     record = make_record("Lambda::Function", {}, observed=build_layers("b:1"))
     edit = BaselineUpdate(path=("Layers", f"{PREFIX}a"), value=f"{PREFIX}a:1", order=live["Layers"])
-    update_baseline({"resources": {"Function": row}}, "Function", record, [edit])
+    update_baseline({"resources": {record.logical_id: row}}, record, [edit])
     assert row["observedProperties"] == live

@@ -63,7 +63,7 @@ def test_a_record_without_a_version_is_version_1_with_its_defaults() -> None:
     assert record.baseline == {"DelaySeconds": 1}
 
 
-@pytest.mark.parametrize("version", [19, 0, -1, 999])
+@pytest.mark.parametrize("version", [20, 0, -1, 999])
 def test_unsupported_version_is_rejected(version: int) -> None:
     with pytest.raises(StateUnreadable) as caught:
         parse({"version": version, "resources": {}})
@@ -238,10 +238,10 @@ def test_control_characters_in_names_never_reach_an_error_message() -> None:
 
 
 @pytest.mark.parametrize(
-    ("version", "minimum"), [(19, 19), (19, "18"), (19, True), (19, 0), ("19", 18), (0, 1)]
+    ("version", "minimum"), [(20, 20), (20, "18"), (20, True), (20, 0), ("20", 18), (0, 1)]
 )
 def test_invalid_or_unknown_min_reader_version_is_rejected(version: Any, minimum: Any) -> None:
-    with pytest.raises(StateUnreadable, match="versions 1 to 18"):
+    with pytest.raises(StateUnreadable, match="versions 1 to 19"):
         parse({"version": version, "minReaderVersion": minimum, "resources": {}})
 
 

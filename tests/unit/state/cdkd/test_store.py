@@ -99,7 +99,7 @@ class TestListing:
         assert store.list_stacks() == (SHOP,)
 
     @pytest.mark.parametrize(
-        "body", [b"{", b'{"version": 19, "region": "us-east-1"}', b"{}", b'{"region": 5}']
+        "body", [b"{", b'{"version": 20, "region": "us-east-1"}', b"{}", b'{"region": 5}']
     )
     def test_legacy_state_without_region_is_listed(self, store: StateStore, put: Put, body: bytes) -> None:
         put(LEGACY_KEY, body)
@@ -154,7 +154,7 @@ class TestLoading:
         put(LEGACY_KEY, version=1, region="us-east-1")
         assert store.load(SHOP).version == 9
 
-    @pytest.mark.parametrize("body", [b"{", b'{"version": 19}', b"[]"])
+    @pytest.mark.parametrize("body", [b"{", b'{"version": 20}', b"[]"])
     def test_an_unreadable_record_is_an_error_in_either_layout(
         self, store: StateStore, put: Put, body: bytes
     ) -> None:
@@ -221,7 +221,7 @@ class TestAncestors:
         assert "hunter2" not in warning
         assert state.foreign_regions == frozenset()
 
-    @pytest.mark.parametrize("body", [b"{", b'{"version": 19}'])
+    @pytest.mark.parametrize("body", [b"{", b'{"version": 20}'])
     def test_an_unreadable_ancestor_makes_references_ambiguous(
         self, store: StateStore, put: Put, body: bytes
     ) -> None:

@@ -128,8 +128,8 @@ class DriftOptions(ScannerDataOptions, FormatOptions):
     "--undeclared",
     type=click.Choice(["report", "drift", "ignore"]),
     help="How to treat values and attachments that the template does not declare: `report` lists them "
-    "without counting them as drift, `drift` counts them, and `ignore` leaves them out. Default: drift, or "
-    "report for cdkd stacks without --strict.",
+    "without counting them as drift, `drift` counts them, and `ignore` leaves them out. Default: drift. For "
+    "cdkd stacks without --strict, only those that `cdkd drift` counts.",
 )
 @click.option(
     "--strict",
@@ -199,7 +199,7 @@ def drift(options: DriftOptions) -> int:
     You can omit the name if there is only one stack.
 
     In a CloudFormation stack, any finding that is not accepted or ignored causes exit status 1. In a cdkd
-    stack, only changed values, deleted resources and critical findings do, unless you add --strict.
+    stack, only critical findings and what `cdkd drift` counts do, unless you add --strict.
     """  # noqa: D301 - click ends the help at the form feed, and the command reference has the rest.
     from driftwarden.cli.commands.drift.run import run_drift
 

@@ -172,6 +172,8 @@ class _SettingsBuilder:
             # Accepting a mismatch changes neither AWS nor the result of `cdkd drift`, so it needs no flag.
             strict=strict or options.accept,
             follows_cdkd=not strict,
+            counts_unset_values=not (strict or options.undeclared),
+            notes_missing_records=not options.remediates,
             removes_additions=options.remove_undeclared,
             omits_costly_reads=options.all_stacks and not options.remediates,
         )

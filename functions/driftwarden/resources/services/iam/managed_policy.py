@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final
 
-from driftwarden.core.errors import UpdateNotSupported
+from driftwarden.core.errors import ReadError, UpdateNotSupported
 from driftwarden.core.keyed_lists import get_element_name
+from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.iam.common import NOT_FOUND, PRINCIPAL_NAME, build_list_call
 from driftwarden.resources.services.iam.siblings import build_attachment_finder
 from driftwarden.resources.spec.citations import RECORDED
@@ -47,9 +48,29 @@ def _add_boundary_uses(attached: Mapping[str, Any], context: ResourceRead) -> di
     return entities
 
 
-def _list_boundary_uses(principal_type: str, context: ResourceRead) -> list[Any]:
-    principals = context.get(f"entities.Boundary{principal_type}s", [])
-    return [principal.get(f"{principal_type}Name") for principal in principals]
+def _list_unattached(principal_type: str, context: ResourceRead) -> list[Any]:
+    """List the principals that cdkd may have captured, although the policy was not detached from them.
+
+    The policy is their boundary, or they were deleted, as by an update of the stack that they belonged to.
+    """
+    field = f"{principal_type}Name"
+    names = [item.get(field) for item in context.get(f"entities.Boundary{principal_type}s", [])]
+    attached = [item.get(field) for item in context.get(f"entities.Policy{principal_type}s", [])]
+    declared = context.record.properties.get(f"{principal_type}s")
+    if not declared:
+        return names  # No captured principal is expected then.
+    known = _collect_names([*names, *attached, *list_or_empty(declared)])
+    captured = list_or_empty((context.record.cdkd_capture or {}).get(f"{principal_type}s"))
+    missing = [name for name in captured if str(name).lower() not in known]
+    return names + [name for name in missing if _is_deleted(principal_type, name, context)]
+
+
+def _is_deleted(principal_type: str, name: Any, context: ResourceRead) -> bool:
+    request = {f"{principal_type}Name": name}
+    try:
+        return context.call(f"Get{principal_type}", request, not_configured_codes=NOT_FOUND) is ABSENT
+    except ReadError:
+        return False  # Its loss is then reported.
 
 
 def _set_document(update: ResourceUpdate) -> None:
@@ -117,9 +138,6 @@ _TAGS = TagWrite("TagPolicy", "UntagPolicy", {"PolicyArn": "{id}"})
 
 def _build_principals_prop(principal_type: str, write: AnyWrite, *, evidence: str) -> Prop:
     """Build the property that lists the groups, roles or users that a managed policy is attached to."""
-    read_ambiguous = None
-    if principal_type in _TYPES_WITH_BOUNDARY:
-        read_ambiguous = partial(_list_boundary_uses, principal_type)
     return Prop(
         pluck(f"{principal_type}Name"),
         response_path=f"entities.Policy{principal_type}s",
@@ -128,7 +146,7 @@ def _build_principals_prop(principal_type: str, write: AnyWrite, *, evidence: st
         refuse=_ATTACHED_ELSEWHERE,
         owned_by=build_attachment_finder(principal_type),
         detachable=True,
-        read_ambiguous=read_ambiguous,
+        read_ambiguous=partial(_list_unattached, principal_type),
         element_key=get_element_name,
         evidence=evidence,
         never_defaulted=True,
@@ -157,6 +175,7 @@ MANAGED_POLICY = ResourceType(
         ),
         build_list_call("ListPolicyTags", {"PolicyArn": "{id}"}, "Tags", "tags"),
     ),
+    extra_read_calls=(Call("GetGroup"), Call("GetRole"), Call("GetUser")),
     update_read_calls=(Call("ListPolicyVersions"),),
     creation_marker="PolicyId",
     read_formats={"Roles": 1, "Users": 1},
