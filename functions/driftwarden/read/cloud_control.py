@@ -18,7 +18,14 @@ from driftwarden.core.model import (
 )
 from driftwarden.read.context import ReadContext
 from driftwarden.read.engine import read_declared_type
-from driftwarden.resources.registry import can_recreate, find_parent_type, get_declaration, get_new_id_warning
+from driftwarden.resources.incomplete_answers import explain_incomplete_answer
+from driftwarden.resources.registry import (
+    can_recreate,
+    find_parent_type,
+    get_declaration,
+    get_declared_properties,
+    get_new_id_warning,
+)
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
 from driftwarden.resources.spec.deletion import is_deleted_status, is_scheduled_status, list_status_paths
 from driftwarden.resources.spec.responses import get_path
@@ -109,9 +116,21 @@ def _get_resource(context: ReadContext) -> ReadResult:
     ):
         return DeletedResource(is_scheduled=is_scheduled_status(status))
     if isinstance(result, LiveResource):
+        if reason := _explain_incomplete(context.record, result.properties):
+            return ReadFailure(reason=reason, operation="cloudcontrol:GetResource", code="UnexpectedAnswer")
         # The paths in a type's `non_schema_fields` start with this key.
         context.responses["model"] = result.properties
     return result
+
+
+def _explain_incomplete(record: ResourceState, live: Properties) -> str:
+    unreadable = {
+        name for name, prop in get_declared_properties(record.resource_type).items() if prop.unreadable_reason
+    }
+    known = {name: value for name, value in record.baseline.items() if name not in unreadable}
+    return explain_incomplete_answer(
+        record.resource_type, live, known, was_read=record.cdkd_capture is not None
+    )
 
 
 def _find_deleted_status(record: ResourceState, live: Properties) -> object:

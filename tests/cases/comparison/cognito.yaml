@@ -59,3 +59,12 @@
       AuthSessionValidity: 3
       RefreshTokenValidity: 30
   outcome: clean
+
+- name: device-tracking-turned-off
+  why: The block turns tracking on, even if both flags are false.
+  resource:
+    resourceType: AWS::Cognito::UserPool
+    properties: {DeviceConfiguration: {ChallengeRequiredOnNewDevice: false, DeviceOnlyRememberedOnUserPrompt: false}}
+    aws: {DeviceConfiguration: {}}
+  outcome: drifted
+  changed: [DeviceConfiguration]

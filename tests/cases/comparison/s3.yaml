@@ -615,3 +615,12 @@
           Resource: arn:aws:s3:::files/*
   outcome: drifted
   changed: [PolicyDocument]
+
+- name: bucket-alias-replaced-by-key
+  why: The service returns an alias as it was sent, so a key in its place is an edit.
+  resource:
+    resourceType: AWS::S3::Bucket
+    properties: {BucketEncryption: {ServerSideEncryptionConfiguration: [{ServerSideEncryptionByDefault: {KMSMasterKeyID: alias/aws/s3}}]}}
+    aws: {BucketEncryption: {ServerSideEncryptionConfiguration: [{ServerSideEncryptionByDefault: {KMSMasterKeyID: 1234abcd-12ab-34cd-56ef-1234567890ab}}]}}
+  outcome: drifted
+  changed: [BucketEncryption]

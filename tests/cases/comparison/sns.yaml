@@ -29,3 +29,12 @@
           Resource: arn:aws:sns:eu-west-1:111122223333:t
   outcome: drifted
   changed: [PolicyDocument]
+
+- name: topic-alias-replaced-by-key
+  why: The service returns an alias as it was sent, so a key in its place is an edit.
+  resource:
+    resourceType: AWS::SNS::Topic
+    properties: {KmsMasterKeyId: alias/aws/sns}
+    aws: {KmsMasterKeyId: 1234abcd-12ab-34cd-56ef-1234567890ab}
+  outcome: drifted
+  changed: [KmsMasterKeyId]

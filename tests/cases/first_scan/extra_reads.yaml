@@ -131,3 +131,96 @@
         HealthCheckVersion: 2
         HealthCheckConfig: {Type: TCP, Disabled: false}
   expect: no finding
+
+- name: associated-web-acl-kept
+  why: Cloud Control repeats the identifier, whichever web ACL is associated.
+  resourceType: AWS::WAFv2::WebACLAssociation
+  physicalId: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b|arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"
+  properties: {ResourceArn: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", WebACLArn: "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}
+  responses:
+    cloudcontrol:GetResource:
+      ResourceDescription:
+        Properties: '{"ResourceArn": "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", "WebACLArn": "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}'
+    wafv2:GetWebACLForResource: {WebACL: {ARN: "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}}
+  expect: no finding
+
+- name: associated-web-acl-swapped
+  why: Cloud Control repeats the identifier, whichever web ACL is associated.
+  resourceType: AWS::WAFv2::WebACLAssociation
+  physicalId: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b|arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"
+  properties: {ResourceArn: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", WebACLArn: "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}
+  responses:
+    cloudcontrol:GetResource:
+      ResourceDescription:
+        Properties: '{"ResourceArn": "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", "WebACLArn": "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}'
+    wafv2:GetWebACLForResource: {WebACL: {ARN: "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/open/2"}}
+  expect: finding
+
+- name: associated-web-acl-removed
+  why: Cloud Control repeats the identifier, whichever web ACL is associated.
+  resourceType: AWS::WAFv2::WebACLAssociation
+  physicalId: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b|arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"
+  properties: {ResourceArn: "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", WebACLArn: "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}
+  responses:
+    cloudcontrol:GetResource:
+      ResourceDescription:
+        Properties: '{"ResourceArn": "arn:aws:apigateway:us-east-1::/restapis/a/stages/b", "WebACLArn": "arn:aws:wafv2:us-east-1:123456789012:regional/webacl/strict/1"}'
+    wafv2:GetWebACLForResource: {}
+  expect: finding
+
+- name: stream-file-extension-kept
+  why: Firehose returns the extension, although the schema calls it write-only.
+  resourceType: AWS::KinesisFirehose::DeliveryStream
+  physicalId: clicks
+  properties: {ExtendedS3DestinationConfiguration: {Prefix: a/, FileExtension: .json, CustomTimeZone: UTC}}
+  responses:
+    firehose:DescribeDeliveryStream:
+      DeliveryStreamDescription: {Destinations: [{ExtendedS3DestinationDescription: {Prefix: a/, FileExtension: .json}}]}
+    firehose:ListTagsForDeliveryStream: {Tags: []}
+  expect: no finding
+
+- name: stream-file-extension-removed
+  why: Firehose returns the extension, although the schema calls it write-only.
+  resourceType: AWS::KinesisFirehose::DeliveryStream
+  physicalId: clicks
+  properties: {ExtendedS3DestinationConfiguration: {Prefix: a/, FileExtension: .json, CustomTimeZone: UTC}}
+  responses:
+    firehose:DescribeDeliveryStream:
+      DeliveryStreamDescription: {Destinations: [{ExtendedS3DestinationDescription: {Prefix: a/}}]}
+    firehose:ListTagsForDeliveryStream: {Tags: []}
+  expect: finding
+
+- name: api-version-added
+  why: API Gateway gives an API no version.
+  resourceType: AWS::ApiGatewayV2::Api
+  physicalId: a1b2c3
+  properties: {Name: shop, ProtocolType: HTTP}
+  responses:
+    apigatewayv2:GetApi: {Name: shop, ProtocolType: HTTP, Version: "1"}
+    apigatewayv2:GetRoutes: {Items: []}
+    apigatewayv2:GetStages: {Items: []}
+    apigatewayv2:GetAuthorizers: {Items: []}
+    apigatewayv2:GetIntegrations: {Items: []}
+  expect: finding
+
+- name: api-version-from-definition
+  why: An import takes the version from the definition.
+  resourceType: AWS::ApiGatewayV2::Api
+  physicalId: a1b2c3
+  properties: {Body: {openapi: 3.0.1, info: {title: shop, version: "1"}, paths: {}}}
+  responses:
+    apigatewayv2:GetApi: {Name: shop, ProtocolType: HTTP, Version: "1"}
+    apigatewayv2:GetRoutes: {Items: []}
+    apigatewayv2:GetStages: {Items: []}
+    apigatewayv2:GetAuthorizers: {Items: []}
+    apigatewayv2:GetIntegrations: {Items: []}
+  expect: no finding
+
+- name: route-operation-name-added
+  why: API Gateway gives a route no operation name.
+  resourceType: AWS::ApiGatewayV2::Route
+  physicalId: r1
+  properties: {ApiId: a1b2c3, RouteKey: GET /}
+  responses:
+    apigatewayv2:GetRoute: {RouteKey: GET /, OperationName: list}
+  expect: finding

@@ -45,3 +45,44 @@
   options: ["--only=It:LoggingConfiguration"]
   requests:
     - PutBucketLogging: {<<: *shop, BucketLoggingStatus: {LoggingEnabled: *partitioned}}
+
+- name: default-storage-class-changed
+  why: No request deletes the default class, so the revert sets the initial one.
+  <<: *bucket
+  properties: {}
+  responses:
+    GetBucketDefaultStorageClass: {DefaultStorageClassConfiguration: &standard {DefaultStorageClass: STANDARD}}
+  edit:
+    GetBucketDefaultStorageClass.DefaultStorageClassConfiguration.DefaultStorageClass: INTELLIGENT_TIERING
+  options: ["--only=It:DefaultStorageClass"]
+  requests:
+    - PutBucketDefaultStorageClass: {<<: *shop, DefaultStorageClassConfiguration: *standard}
+
+- name: default-retention-added
+  why: S3 gives a bucket with Object Lock no default retention.
+  source: wire/s3/object-lock-governance-retention-and-legal-holds.json
+  <<: *bucket
+  properties: {ObjectLockEnabled: true}
+  responses:
+    GetBucketVersioning: {Status: Enabled}
+    GetObjectLockConfiguration: {ObjectLockConfiguration: &locked {ObjectLockEnabled: Enabled}}
+  edit:
+    GetObjectLockConfiguration.ObjectLockConfiguration.Rule: {DefaultRetention: {Mode: GOVERNANCE, Days: 1}}
+  options: ["--only=It:ObjectLockConfiguration.Rule"]
+  requests:
+    - PutObjectLockConfiguration: {<<: *shop, ObjectLockConfiguration: *locked}
+
+- name: delete-marker-expiry-removed
+  why: S3 returns this field, although the schema calls it write-only.
+  source: behavioral/cloudformation__s3/check_cfn_s3_bucket_lifecycle_expired_object_delete_marker_is_write_only_to_drift.py
+  <<: *bucket
+  properties:
+    LifecycleConfiguration: {Rules: [{Id: tidy, Status: Enabled, ExpiredObjectDeleteMarker: true}]}
+  responses:
+    GetBucketLifecycleConfiguration:
+      Rules: &tidy [{ID: tidy, Status: Enabled, Filter: {}, Expiration: {ExpiredObjectDeleteMarker: true}}]
+  edit:
+    GetBucketLifecycleConfiguration.Rules.0.Expiration: null
+  options: ["--only=It:LifecycleConfiguration"]
+  requests:
+    - PutBucketLifecycleConfiguration: {<<: *shop, LifecycleConfiguration: {Rules: *tidy}}

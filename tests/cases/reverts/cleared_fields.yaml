@@ -90,3 +90,19 @@
 - <<: *sms
   name: pool-sms-role-added-after-capture
   captured: true
+
+- name: durable-key-added
+  why: Lambda keeps a key that the request omits, and an empty one clears it.
+  source: behavioral/kms__lambda/check_durable_config_update_omitting_kms_key_arn_keeps_the_key_and_an_empty_one_clears_it.py
+  resourceType: AWS::Lambda::Function
+  physicalId: orders
+  properties: {DurableConfig: {ExecutionTimeout: 900}}
+  responses:
+    GetFunction: {Configuration: {FunctionName: orders, LastUpdateStatus: Successful, DurableConfig: {ExecutionTimeout: 900}}}
+    GetFunctionConfiguration: {LastUpdateStatus: Successful}
+    GetPolicy: ResourceNotFoundException
+  edit:
+    GetFunction.Configuration.DurableConfig.KMSKeyArn: arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56ef-1234567890ab
+  options: ["--only=It:DurableConfig.KMSKeyArn"]
+  requests:
+    - UpdateFunctionConfiguration: {FunctionName: orders, DurableConfig: {ExecutionTimeout: 900, KMSKeyArn: ""}}

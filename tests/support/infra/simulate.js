@@ -28,7 +28,9 @@ async function decide(policy, request) {
     const simulation = buildSimulation(JSON.parse(request.session), request);
     // The simulator's resource types are incomplete or ambiguous for these actions.
     const isAmbiguous = /^apigateway:|^(appsync|elasticloadbalancing):.*tag/i.test(request.action);
-    const result = isAmbiguous || request.resource === "*"
+    // S3's API reference names this action, which is newer than the simulator's list.
+    const isUnlisted = request.action === "s3:PutBucketDefaultStorageClass";
+    const result = isAmbiguous || isUnlisted || request.resource === "*"
       ? { overallResult: runUnsafeSimulation(simulation, {}) }
       : await runSimulation(simulation, {});
     const decision = result.overallResult ?? result.errors.message;

@@ -102,3 +102,43 @@ def test_response_without_resource_is_failed_read(
 def test_nested_stack_is_never_compared(responses: StubResponses) -> None:
     assert isinstance(_read("AWS::CloudFormation::Stack", "cc-api"), UnsupportedResource)
     assert responses.calls == []
+
+
+CACHE = "AWS::ElastiCache::ReplicationGroup"
+CACHE_ID = {"ReplicationGroupId": "the-id"}
+ENCRYPTED = CACHE_ID | {"ReplicationGroupDescription": "Sessions", "TransitEncryptionEnabled": True}
+DAX = {"ReplicationFactor": 1, "Description": "Sessions", "NodeType": "dax.t3.small"}
+
+
+@pytest.mark.parametrize(
+    ("resource_type", "declared", "model", "is_complete"),
+    [
+        pytest.param(CACHE, ENCRYPTED, CACHE_ID, False, id="only the id"),
+        pytest.param(CACHE, ENCRYPTED, CACHE_ID | {"Engine": "valkey"}, False, id="a part"),
+        pytest.param(CACHE, ENCRYPTED, CACHE_ID | {"ReplicationGroupDescription": "a"}, True, id="a removal"),
+        pytest.param(
+            CACHE, ENCRYPTED, CACHE_ID | {"TransitEncryptionEnabled": False}, True, id="one omission"
+        ),
+        pytest.param("AWS::DAX::Cluster", DAX, {"NodeType": "dax.t3.small"}, True, id="never returned"),
+        pytest.param(
+            "AWS::WAFv2::IPSet",
+            {"Addresses": ["10.0.0.0/8"], "Description": "Offices", "IPAddressVersion": "IPV4"},
+            {"IPAddressVersion": "IPV4"},
+            True,
+            id="an emptied list",
+        ),
+    ],
+)
+def test_answer_without_a_required_property_is_no_read(
+    responses: StubResponses, resource_type, declared, model, is_complete
+) -> None:
+    responses[GET] = _build_response(**model)
+    responses["elasticache:DescribeReplicationGroups"] = {"ReplicationGroups": [{"Status": "modifying"}]}
+    record = make_record(resource_type, declared, physical_id="the-id", provisioned_by="cc-api")
+    access = ReadAccess(region=REGION, clients=Clients(region=REGION), rate_limiter=RateLimiter())
+    result = read_resource(record, access, {})
+    if is_complete:
+        assert result == LiveResource(model)
+    else:
+        assert isinstance(result, ReadFailure)
+        assert "lacks the required ReplicationGroupDescription" in result.reason

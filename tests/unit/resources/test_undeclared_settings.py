@@ -6,6 +6,7 @@ import json
 from base64 import b64encode
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -56,6 +57,14 @@ def nfs_exports(clients: str) -> dict[str, Any]:
     return {"Volumes": [{"OpenZFSConfiguration": {"NfsExports": exports}}]}
 
 
+def list_secrets(*days: int) -> dict[str, Any]:
+    created = (datetime(2026, 1, day, tzinfo=UTC) for day in days)
+    return {
+        "ClientSecrets": [{"ClientSecretId": f"day-{at.day}", "ClientSecretCreateDate": at} for at in created]
+    }
+
+
+CLIENT_SECRET = "Zq7c41be09d3f5a8x2Lm6Tt0"
 TABLES = arn("s3tables", "bucket/lake")
 TABLE = f"{TABLES}/table/0f1e"
 CONSUMER = arn("kinesis", "stream/clicks/consumer/app:1")
@@ -80,6 +89,14 @@ PARENTS: dict[str, tuple[str, dict[str, Any]]] = {
             "cognito-idp:DescribeUserPool": {
                 "UserPool": {"Arn": arn("cognito-idp", "userpool/eu-central-1_a")}
             }
+        },
+    ),
+    "Cognito::UserPoolClient": (
+        "eu-central-1_a|app",
+        model(ClientId="app", GenerateSecret=True, UserPoolId="eu-central-1_a")
+        | {
+            "cognito-idp:DescribeUserPoolClient": {"UserPoolClient": {"ClientSecret": CLIENT_SECRET}},
+            "cognito-idp:ListUserPoolClientSecrets": list_secrets(1),
         },
     ),
     "ElasticLoadBalancingV2::LoadBalancer": (
@@ -164,6 +181,7 @@ PARENTS: dict[str, tuple[str, dict[str, Any]]] = {
 }
 """The physical id and the responses of an unedited resource, by type."""
 DECLARED: dict[str, dict[str, Any]] = {
+    "Cognito::UserPoolClient": {"UserPoolId": "eu-central-1_a", "GenerateSecret": True},
     "Route53::HostedZone": {"VPCs": [{"VPCId": "vpc-1", "VPCRegion": REGION}]},
     "SSM::Parameter": {"Tier": "Advanced"},
 }
@@ -212,6 +230,20 @@ VERSION = Edit(
 EDITS = (
     USER_DATA,
     VERSION,
+    Edit(
+        "Cognito::UserPoolClient",
+        "AddedSecrets",
+        "high",
+        "cognito-idp:ListUserPoolClientSecrets",
+        list_secrets(2, 1),
+    ),
+    Edit(
+        "S3::Bucket",
+        "DefaultStorageClass",
+        "medium",
+        "s3:GetBucketDefaultStorageClass",
+        {"DefaultStorageClassConfiguration": {"DefaultStorageClass": "INTELLIGENT_TIERING"}},
+    ),
     Edit(
         "EC2::Instance",
         "InstanceInitiatedShutdownBehavior",
@@ -715,3 +747,13 @@ def test_change_of_adopted_user_data_is_a_finding(responses: StubResponses, sour
     assert watched.scan() == {}
     responses[USER_DATA.operation] = attribute("UserData", SCRIPT + "YQ==")
     assert watched.scan() == {"UserData": "high"}
+
+
+def test_added_client_secret_stays_a_finding_when_the_first_is_deleted(responses: StubResponses) -> None:
+    watched = watch(responses, "Cognito::UserPoolClient")
+    responses["cognito-idp:ListUserPoolClientSecrets"] = list_secrets(2, 1)
+    assert list(watched.scan()) == ["AddedSecrets.day-2"]
+    assert CLIENT_SECRET not in f"{watched.result.findings}{watched.snapshot}"
+    responses["cognito-idp:ListUserPoolClientSecrets"] = list_secrets(2)
+    responses["cognito-idp:DescribeUserPoolClient"] = {"UserPoolClient": {"ClientId": "app"}}
+    assert list(watched.scan()) == ["AddedSecrets.day-2"]

@@ -134,6 +134,8 @@ def _is_required_scalar(comparator: ValueComparator, prop: PropertyContext, expe
 def _has_only_defaults(
     comparator: ValueComparator, prop: PropertyContext, expected: Mapping[str, Any]
 ) -> bool:
+    if prop.spec.enabled_by_presence:
+        return False
     if is_disabled(expected) and not prop.shape.required:
         return True
     for key, value in expected.items():

@@ -96,6 +96,7 @@ def is_inactive_setting(prop: PropertyContext, actual: Any) -> bool:
     if (
         prop.is_free_form
         or prop.aws_adds_no_keys
+        or prop.spec.enabled_by_presence
         or prop.get_initial_value(parent={}) not in (ABSENT, UNKNOWN, actual)
     ):
         return False
@@ -287,6 +288,10 @@ class ValueComparator:
         if prop.shape.case_insensitive and normalize(expected) == normalize(actual):
             return True
         kind = get_value_kind(prop)
+        if kind is ComparisonKind.RESOURCE and is_same_key(
+            expected, actual, self.context, keeps_alias=prop.spec.keeps_alias
+        ):
+            return True
         return kind is not None and _is_equal_as_kind(kind, expected, actual, self.context)
 
 
@@ -303,9 +308,8 @@ def _is_equal_as_kind(kind: ComparisonKind, expected: str, actual: str, context:
             expected.upper() in name_rules.SERVICE_RESOLVED_VALUES
             and actual not in name_rules.OLD_FARGATE_PLATFORMS
         )
-    return kind is ComparisonKind.RESOURCE and (
-        arns.is_same_resource(expected, actual, context.region, context.account_id)
-        or is_same_key(expected, actual, context)
+    return kind is ComparisonKind.RESOURCE and arns.is_same_resource(
+        expected, actual, context.region, context.account_id
     )
 
 

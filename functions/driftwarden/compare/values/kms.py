@@ -13,11 +13,12 @@ KEY_ID = re.compile(r"(?:mrk-)?[0-9a-f]{8}(?:-?[0-9a-f]{4,}){1,4}")
 """`1234abcd-12ab-34cd-56ef-1234567890ab`, or a multi-Region key's `mrk-1234abcd...`."""
 
 
-def is_same_key(expected: str, actual: str, context: ComparisonContext) -> bool:
+def is_same_key(expected: str, actual: str, context: ComparisonContext, *, keeps_alias: bool) -> bool:
     """Return whether one value is a KMS key and the other may be its alias.
 
     An alias declared in the stack must target that key. Other aliases cannot be resolved without an API call,
     so they match any key in the same account and region. Captures and snapshots detect a later change of key.
+    If the service `keeps_alias`, only an edit turns one form into the other, so they match no key.
     """
     for alias_text, key_text in ((expected, actual), (actual, expected)):
         alias = ALIAS.fullmatch(alias_text)
@@ -28,7 +29,7 @@ def is_same_key(expected: str, actual: str, context: ComparisonContext) -> bool:
         stack_keys = (_extract_key_id(key.physical_id) for key in context.find_by_type("AWS::KMS::Key"))
         if alias.group(1).startswith("alias/aws/") and _extract_key_id(key_text) in stack_keys:
             return False  # An AWS managed alias never targets a customer managed key.
-        return _is_local_key(key_text, context)
+        return not keeps_alias and _is_local_key(key_text, context)
     return False
 
 

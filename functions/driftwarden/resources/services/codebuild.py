@@ -322,6 +322,7 @@ PROJECT = ParentType(
         "Description": Prop(empty="", write=_SETTINGS),
         "EncryptionKey": Prop(
             empty="",
+            keeps_alias=True,
             initial_value=UNKNOWN,
             write=_SETTINGS,
             unset=ABSENT,

@@ -10,7 +10,7 @@ from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE
 from driftwarden.resources.spec.citations import ERROR_MESSAGE, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.converters import ConvertFunction, pick, tag_list
-from driftwarden.resources.spec.prop import Prop
+from driftwarden.resources.spec.prop import RETURNED_BY_SERVICE, Prop
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.tagging_api import build_arn_template, build_tags_call
@@ -103,12 +103,17 @@ _DESTINATIONS: Final[Mapping[str, ConvertFunction]] = {
 """Converters in lookup order. Firehose also returns an extended S3 destination as a plain one."""
 
 
-def _convert_backup(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the declared S3 backup settings under their CloudFormation names.
+def _convert_declared(description: Mapping[str, Any], declared: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the declared settings of the S3 backup and of object names, under their CloudFormation names.
 
     cdkd captures them under Firehose's names, or not at all.
     """
-    convert = pick("S3BackupMode", S3Configuration=("S3DestinationDescription", _convert_s3))
+    convert = pick(
+        "CustomTimeZone",
+        "FileExtension",
+        "S3BackupMode",
+        S3Configuration=("S3DestinationDescription", _convert_s3),
+    )
     found = convert(description)
     return {name: value for name, value in found.items() if name in declared}
 
@@ -123,7 +128,7 @@ def _build_destination_reader(kind: str) -> Callable[[ResourceRead], Any]:
             return ABSENT
         description = described[f"{kind}DestinationDescription"]
         declared = context.get(f"props.{kind}DestinationConfiguration", {})
-        return {**_convert_backup(description, declared), **_DESTINATIONS[kind](description)}
+        return {**_convert_declared(description, declared), **_DESTINATIONS[kind](description)}
 
     return read
 
@@ -210,10 +215,16 @@ DELIVERY_STREAM = ResourceType(
     creation_marker="CreateTimestamp",
     non_schema_fields={
         "CustomTimeZone": WatchedField(
-            f"{_EXTENDED_S3}.CustomTimeZone", empty="UTC", derived_from=_EXTENDED_S3_PROPERTY
+            f"{_EXTENDED_S3}.CustomTimeZone",
+            empty="UTC",
+            derived_from=_EXTENDED_S3_PROPERTY,
+            unless_reported="ExtendedS3DestinationConfiguration.CustomTimeZone",
         ),
         "FileExtension": WatchedField(
-            f"{_EXTENDED_S3}.FileExtension", empty="", derived_from=_EXTENDED_S3_PROPERTY
+            f"{_EXTENDED_S3}.FileExtension",
+            empty="",
+            derived_from=_EXTENDED_S3_PROPERTY,
+            unless_reported="ExtendedS3DestinationConfiguration.FileExtension",
         ),
         "HttpEndpointBackupMode": WatchedField(
             _read_undeclared_backup_mode, derived_from=("HttpEndpointDestinationConfiguration",)
@@ -251,6 +262,7 @@ DELIVERY_STREAM = ResourceType(
             inherited_from=("S3DestinationConfiguration",),
             evidence=TEMPLATE_REFERENCE,
         ),
+        "ExtendedS3DestinationConfiguration.CustomTimeZone": Prop(default="UTC", evidence=RECORDED),
         "ExtendedS3DestinationConfiguration.DynamicPartitioningConfiguration.Enabled": Prop(
             refuse=RevertWarning(
                 "dynamic partitioning can only be turned on or off when the stream is created",
@@ -258,6 +270,7 @@ DELIVERY_STREAM = ResourceType(
             ),
             evidence=ERROR_MESSAGE,
         ),
+        "ExtendedS3DestinationConfiguration.FileExtension": RETURNED_BY_SERVICE,
         f"ExtendedS3{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "ExtendedS3DestinationConfiguration.S3BackupConfiguration": _BACKUP_CONFIGURATION,
         "ExtendedS3DestinationConfiguration.S3BackupMode": _build_backup_mode("Enabled", "Disabled"),
@@ -282,6 +295,8 @@ DELIVERY_STREAM = ResourceType(
         f"Snowflake{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "SnowflakeDestinationConfiguration.S3BackupMode": _build_backup_mode("AllData"),
         "SplunkDestinationConfiguration": Prop(read=_build_destination_reader("Splunk")),
+        "SplunkDestinationConfiguration.BufferingHints": RETURNED_BY_SERVICE,
+        "SplunkDestinationConfiguration.CloudWatchLoggingOptions": RETURNED_BY_SERVICE,
         f"Splunk{_PARAMETERS}": _PROCESSOR_PARAMETERS,
         "SplunkDestinationConfiguration.S3BackupMode": _build_backup_mode("AllEvents"),
         "Tags": Prop(tag_list, response_path="tags", empty=[]),

@@ -132,7 +132,7 @@ SECRET = ParentType(
         "KmsKeyId": Prop(
             empty="",
             default="alias/aws/secretsmanager",
-            # The default is an alias, which would match any key of the account.
+            keeps_alias=True,
             initial_value="",
             unset="",
             # Without these, the stored versions keep the other key (UpdateSecret reference).

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
+from driftwarden.core.unknown_values import is_hidden
 from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -57,6 +59,18 @@ def names_resource(reference: str, record: ResourceState) -> bool:
     return parse_resource_name(reference) in names
 
 
+def _find_classic_web_acls(record: ResourceState, stack: SiblingLookup) -> Iterator[Any]:
+    """Match the ARN of the web ACL whose id an association of WAF Classic declares."""
+    for acl_id in attached_by("AWS::WAFRegional::WebACLAssociation", "ResourceArn", "WebACLId")(
+        record, stack
+    ):
+        yield partial(_is_classic_web_acl, acl_id)
+
+
+def _is_classic_web_acl(acl_id: Any, arn: str) -> bool:
+    return ":waf-regional:" in arn and (is_hidden(acl_id) or arn.endswith(f"/{acl_id}"))
+
+
 def build_web_acl_field(read_from: str) -> WatchedField:
     """Declare the ARN of the web ACL that protects a resource.
 
@@ -66,10 +80,8 @@ def build_web_acl_field(read_from: str) -> WatchedField:
     return WatchedField(
         read_from,
         empty="",
-        owned_by=combine_owners(
-            attached_by("AWS::WAFv2::WebACLAssociation", "ResourceArn"),
-            attached_by("AWS::WAFRegional::WebACLAssociation", "ResourceArn"),
-        ),
+        owned_by=attached_by("AWS::WAFv2::WebACLAssociation", "ResourceArn"),
+        set_unseen_by=_find_classic_web_acls,
         set_by=("AssociateWebACL",),
         is_automatic=lambda arn: "/FMManagedWebACL" in arn,
     )

@@ -17,7 +17,7 @@ from driftwarden.core.formatting.timestamps import normalize_time
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_path
-from driftwarden.resources.spec.siblings import OwnedElementsFinder
+from driftwarden.resources.spec.siblings import OwnedElementsFinder, SiblingLookup
 
 CREATION_MARKER: Final = "CreationMarker"
 """The watched field that changes when a resource is deleted and created again under its name."""
@@ -37,8 +37,13 @@ class WatchedField:
         derived_from: The properties whose deploy can change it, besides one with the field's own name.
         owned_by: Yields the elements, or the value, that other resources declare: as they are, as
             predicates, or as ALL_ELEMENTS. An element's removal is then a finding only while it is declared.
+        set_unseen_by: Like `owned_by`, for resources whose own scan cannot see the value. Its removal is a
+            finding while one of them exists.
+        controlled_by: Given the read and all stacks, whether a declared controller explains the live value.
         set_by: The operations that write the field. A CDK `AwsCustomResource` that calls one declares it.
         is_automatic: Whether AWS itself sets this value or element. That is no finding.
+        unless_reported: The dotted path of a property that can show the same edit. While that differs, the
+            field gets no new finding.
         is_used_by_deploys: Whether CloudFormation changes the field while it updates the resource.
     """
 
@@ -48,9 +53,17 @@ class WatchedField:
     safe: tuple[Any, ...] = ()
     derived_from: tuple[str, ...] = ()
     owned_by: OwnedElementsFinder | None = None
+    set_unseen_by: OwnedElementsFinder | None = None
+    controlled_by: Callable[[ResourceRead, SiblingLookup], bool] | None = None
     set_by: tuple[str, ...] = ()
     is_automatic: Callable[[Any], bool] | None = None
+    unless_reported: str = ""
     is_used_by_deploys: bool = False
+
+    @property
+    def owner_finders(self) -> list[OwnedElementsFinder]:
+        """The functions that yield what other resources declare, whether or not they compare it."""
+        return [find for find in (self.owned_by, self.set_unseen_by) if find]
 
     def is_safer(self, live: Any, stored: Any) -> bool:
         """Return whether a value is `safe`, and the stored one is not safer still."""

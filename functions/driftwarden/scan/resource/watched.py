@@ -24,7 +24,7 @@ from driftwarden.resources.spec.siblings import ALL_ELEMENTS, list_or_empty
 from driftwarden.resources.spec.watched import CREATION_MARKER, WatchedField, is_same_marker_field
 
 DECLARED: Final = "(declared by another resource)"
-"""Stands for a value that another resource's scan compares. A deploy may remove it with that resource."""
+"""Stands for a value that another resource sets. A deploy may remove it with that resource."""
 
 
 class _AllDeclarations:
@@ -86,8 +86,10 @@ class WatchedValues:
         field = self.fields[name]
         if isinstance(live, list):
             return self._merge_elements(field, list_or_empty(stored), live)
-        is_undeclared_by_deploy = stored == DECLARED and live == field.empty
-        if live == DECLARED or is_undeclared_by_deploy:
+        if live == DECLARED:
+            return live
+        # Either a deploy removed the value with its owner, or the owner's own scan reports the loss.
+        if stored == DECLARED and live == field.empty and not self._has_unseeing_owner(field):
             return live
         if field.is_safer(live, stored) or self._is_explained(field, live):
             return live
@@ -95,18 +97,21 @@ class WatchedValues:
 
     def check_other_stacks(self, name: str) -> Answer:
         """Return unknown if a stack that is unreadable or being deployed may own a field, or else no."""
-        find_owned = self.fields[name].owned_by
-        if find_owned is None:
+        finders = self.fields[name].owner_finders
+        if not finders:
             return NO
         stacks = _AllDeclarations(self._stacks.context)
-        list(find_owned(self._read.record, stacks))  # Search only to learn which types it asks for.
+        for find_owned in finders:
+            list(find_owned(self._read.record, stacks))  # Search only to learn which types it asks for.
         return check_candidates(stacks.context, sorted(stacks.requested_types), lambda _: False)
 
     def _merge_elements(self, field: WatchedField, stored: list[Any], live: list[Any]) -> list[Any]:
         expected = [item for item in live if item in stored or self._is_explained(field, item)]
         if [] not in field.safe:
             removed = [item for item in stored if item not in live]
-            expected += [item for item in removed if not field.owned_by or self._is_declared(field, item)]
+            expected += [
+                item for item in removed if not field.owner_finders or self._is_declared(field, item)
+            ]
         return sorted(expected, key=repr)
 
     def _read_field(self, field: WatchedField) -> Any:
@@ -133,19 +138,30 @@ class WatchedValues:
             return False
         if field.is_automatic and field.is_automatic(value):
             return True
+        if field.controlled_by and field.controlled_by(self._read, self._stacks):
+            return True
         return self._is_declared(field, value)
 
     def _is_declared(self, field: WatchedField, value: Any) -> bool:
         record = self._read.record
-        if field.owned_by and any(_matches(item, value) for item in field.owned_by(record, self._stacks)):
+        for find_owned in field.owner_finders:
+            if any(_matches(item, value) for item in find_owned(record, self._stacks)):
+                return True
+        return any(value in texts or not isinstance(value, str) for texts in self._iter_requests(field))
+
+    def _has_unseeing_owner(self, field: WatchedField) -> bool:
+        """Return whether a resource declares a field, but would not report the removal of its value."""
+        if field.set_unseen_by and any(field.set_unseen_by(self._read.record, self._stacks)):
             return True
+        return any(self._iter_requests(field))
+
+    def _iter_requests(self, field: WatchedField) -> Iterator[list[str]]:
+        """Yield the texts of each request with which a custom resource sets a field of this resource."""
         for operation in field.set_by:
             for call in find_sdk_calls(self._stacks, operation):
                 texts = list(iter_strings(call.request))
-                has_value = value in texts or not isinstance(value, str)
-                if has_value and any(names_resource(text, record) for text in texts):
-                    return True
-        return False
+                if any(names_resource(text, self._read.record) for text in texts):
+                    yield texts
 
 
 def _matches(declared: Any, value: Any) -> bool:

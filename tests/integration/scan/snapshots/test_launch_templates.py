@@ -52,3 +52,35 @@ def test_undeclared_field_of_a_new_version_is_found(source: str) -> None:
     resource = watch(source, dict(DECLARED))
     edited = {"LaunchTemplateData": {"ImageId": "ami-1", "InstanceType": "p5.48xlarge"}}
     assert resource.scan(edited) == ["LaunchTemplateData.InstanceType"]
+
+
+@pytest.mark.parametrize(
+    ("target", "default", "added", "expected"),
+    [
+        ({}, 3, {}, []),
+        ({}, 3, {"KeyName": "mine"}, ["Hosts:LaunchTemplateData.KeyName"]),
+        ({}, 2, {}, ["Hosts:DefaultVersion"]),
+        ({"SetDefaultVersion": False}, 3, {}, ["Hosts:DefaultVersion"]),
+        ({"LaunchTemplateId": "lt-2"}, 1, {}, ["Hosts:LaunchTemplateData.ImageId"]),
+    ],
+)
+def test_distribution_explains_only_the_image_of_the_latest_version(
+    account: Account, monkeypatch: pytest.MonkeyPatch, target, default, added, expected
+) -> None:
+    images = {"Distributions": [{"LaunchTemplateConfigurations": [{"LaunchTemplateId": "lt-1"} | target]}]}
+
+    def set_versions(default: int, latest: int, data: dict[str, str]) -> None:
+        model = json.dumps({"DefaultVersionNumber": str(default), "LatestVersionNumber": str(latest)})
+        monkeypatch.setitem(STUBS, "GetResource", {"ResourceDescription": {"Properties": model}})
+        versions = [{"LaunchTemplateData": data}]
+        monkeypatch.setitem(STUBS, "DescribeLaunchTemplateVersions", {"LaunchTemplateVersions": versions})
+
+    account.install_driftwarden()
+    account.cfn.deploy(
+        "Images", {"Images": ("AWS::ImageBuilder::DistributionConfiguration", "images", images)}
+    )
+    account.cfn.deploy("Shop", {"Hosts": (TYPE, "lt-1", DECLARED)})
+    set_versions(1, 1, {"ImageId": "ami-1"})
+    assert account.find_drift() == []
+    set_versions(default, 3, {"ImageId": "ami-3"} | added)
+    assert account.find_drift() == expected

@@ -50,7 +50,7 @@ EQUIVALENCE_CASES = [
      f"{TASKS}web:7"),
     ("AWS::SageMaker::CodeRepository", "GitConfig", {"SecretArn": SECRET}, {"SecretArn": f"{SECRET}-AbCdEf"},
      {"SecretArn": f"{SECRET}s-AbCdEf"}),
-    ("AWS::SNS::Topic", "KmsMasterKeyId", "alias/aws/sns", KEY, CROSS_ACCOUNT_KEY),
+    ("AWS::CloudTrail::Trail", "KMSKeyId", "alias/audit", KEY, CROSS_ACCOUNT_KEY),
     ("AWS::SNS::Topic", "KmsMasterKeyId", KEY.split("/")[1], KEY, CROSS_ACCOUNT_KEY),
     ("AWS::Logs::SubscriptionFilter", "DestinationArn", f"{GROUP}:*", GROUP, f"{GROUP}2"),
     ("AWS::SES::EmailIdentity", "EmailIdentity", "Shop.example.org", "shop.example.org", "shop.example.com"),

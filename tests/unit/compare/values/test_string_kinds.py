@@ -160,7 +160,7 @@ def test_template_normalization_does_not_apply_to_capture(diff: Diff) -> None:
         ("AWS::Glue::Crawler", "Role", f"arn:aws:iam::{ACCOUNT}:role/crawler", "crawler"),
         ("AWS::Lambda::Alias", "FunctionName", f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:f", "f"),
         ("AWS::Scheduler::Schedule", "ScheduleExpression", "rate(60 minutes)", "rate(1 hour)"),
-        ("AWS::SNS::Topic", "KmsMasterKeyId", "alias/aws/sns", KEY),
+        ("AWS::CloudTrail::Trail", "KMSKeyId", "alias/audit", KEY),
         ("AWS::ECS::Service", "PlatformVersion", "LATEST", "1.4.0"),
         ("AWS::Lambda::Permission", "Principal", ACCOUNT, f"arn:aws:iam::{ACCOUNT}:root"),
     ):

@@ -391,6 +391,46 @@ class TestOwners:
         assert scan(api, {}) == []
         assert scan(api, {"wafWebAclArn": ACL}) == ["WebAclArn"]
 
+    @both_places
+    def test_web_acl_of_a_classic_association_must_stay(self, place: str) -> None:
+        arn = f"arn:aws:waf-regional:us-east-1:{ACCOUNT}:webacl/"
+        api = watch("cloudformation", "AppSync::GraphQLApi", {})
+        declare(api, place, sibling("WAFRegional::WebACLAssociation", ResourceArn=API, WebACLId="strict"))
+        for live, paths in ("strict", []), ("open", ["WebAclArn"]), ("strict", []):
+            assert scan(api, {"wafWebAclArn": arn + live}) == paths
+        assert scan(api, {}) == ["WebAclArn"]
+
+    def test_value_of_an_sdk_call_may_go_only_with_that_call(self) -> None:
+        pool = watch("cloudformation", "Cognito::UserPool", {})
+        call = {"action": "createUserPoolDomain", "parameters": {"UserPoolId": "it", "Domain": "login"}}
+        pool.siblings = [replace(sibling("", Create=json.dumps(call)), resource_type="Custom::AWS")]
+        assert scan(pool, {"Domain": "login"}) == []
+        assert scan(pool, {}) == ["Domain"]
+        assert scan(pool, {"Domain": "login"}) == []
+        pool.siblings = []
+        assert scan(pool, {}) == []
+
+    def test_undeclared_delivery_to_event_bridge_may_only_be_turned_on(self) -> None:
+        bucket = watch("cloudformation", "S3::Bucket", {}, notifications={})
+        assert scan(bucket, {}, notifications={"EventBridgeConfiguration": {}}) == []
+        assert scan(bucket, {}, notifications={}) == ["EventBridgeDelivery"]
+        assert scan(bucket, {}, notifications={"EventBridgeConfiguration": {}}) == []
+
+    @both_places
+    def test_delivery_for_guard_duty_may_go_only_with_its_plan(self, place: str) -> None:
+        bucket = watch("cloudformation", "S3::Bucket", {}, notifications={})
+        protected = {"S3Bucket": {"BucketName": "it"}}
+        declare(bucket, place, sibling("GuardDuty::MalwareProtectionPlan", ProtectedResource=protected))
+        assert scan(bucket, {}, notifications={"EventBridgeConfiguration": {}}) == []
+        assert scan(bucket, {}, notifications={}) == ["EventBridgeDelivery"]
+        assert scan(bucket, {}, notifications={"EventBridgeConfiguration": {}}) == []
+        declare(bucket, place)
+        assert scan(bucket, {}, notifications={}) == []
+
+    def test_key_of_durable_executions_is_watched_where_cdkd_omits_it(self) -> None:
+        function = watch("cdkd", "Lambda::Function", {})
+        assert scan(function, {"DurableConfig": {"KMSKeyArn": "key"}}) == ["DurableExecutionKey"]
+
     def test_replica_may_go_only_with_its_declaration(self) -> None:
         table = watch("cloudformation", "DynamoDB::Table", replicated("eu-west-1"))
         replica = sibling("", TableName="it", Region="eu-west-1")

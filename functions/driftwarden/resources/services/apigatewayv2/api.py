@@ -69,7 +69,12 @@ API = ParentType(
     calls=(Call("GetApi", {"ApiId": "{id}"}),),
     children=API_CHILDREN,
     expansions=(DEFINITION,),
-    read_formats={"ApiKeySelectionExpression": 1, "CorsConfiguration": 1, "RouteSelectionExpression": 1},
+    read_formats={
+        "ApiKeySelectionExpression": 1,
+        "CorsConfiguration": 1,
+        "RouteSelectionExpression": 1,
+        "Version": 1,
+    },
     properties={
         "ApiKeySelectionExpression": _PROTOCOL.build_prop(
             "ApiKeySelectionExpression", "WEBSOCKET", write=_API
@@ -107,7 +112,13 @@ API = ParentType(
             evidence=RECORDED,
         ),
         "Tags": Prop(tag_list, empty=[], write=_API_TAGS),
-        "Version": Prop(write=_API, unset=""),
+        "Version": Prop(
+            write=_API,
+            unset="",
+            never_defaulted=True,
+            inherited_from=("DefinedRoutes",),
+            evidence="ImportApi reference: only a definition supplies a version",
+        ),
     },
     dependencies=(
         Dependency(

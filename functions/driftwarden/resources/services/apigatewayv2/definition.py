@@ -110,6 +110,7 @@ def _expand(given: ExpansionInput) -> Properties:
         "Description": definition.get_info("description"),
         "DisableExecuteApiEndpoint": definition.get_endpoint_configuration().get("disableExecuteApiEndpoint"),
         "Name": definition.get_info("title"),
+        "Version": definition.get_info("version"),
     }
     report_skipped_parts(given, skipped)
 
@@ -164,7 +165,7 @@ DEFINITION = Expansion(
     document_properties=("Body", "BodyS3Location"),
     options=("BasePath",),
     expand=_expand,
-    targets=("CorsConfiguration", "Description", "DisableExecuteApiEndpoint", "Name", "Tags"),
+    targets=("CorsConfiguration", "Description", "DisableExecuteApiEndpoint", "Name", "Tags", "Version"),
     children={
         "DefinedAuthorizers": DefinedChildren(
             resource_type="AWS::ApiGatewayV2::Authorizer",

@@ -65,7 +65,7 @@ ROUTE = ResourceType(
     reader_id=id_after("/"),
     not_found_codes=NOT_FOUND_CODES,
     calls=(Call("GetRoute", {"ApiId": API_ID, "RouteId": "{id}"}),),
-    read_formats={"AuthorizationScopes": 1, "AuthorizerId": 1},
+    read_formats={"AuthorizationScopes": 1, "AuthorizerId": 1, "OperationName": 1},
     properties={
         "ApiId": Prop(response_path="props.ApiId"),
         "ApiKeyRequired": Prop(
@@ -97,7 +97,7 @@ ROUTE = ResourceType(
             evidence=SCHEMA_DESCRIPTION,
         ),
         "ModelSelectionExpression": Prop(write=_ROUTE),
-        "OperationName": Prop(write=_ROUTE, unset=""),
+        "OperationName": Prop(write=_ROUTE, unset="", never_defaulted=True, evidence="CreateRoute reference"),
         "RequestModels": Prop(write=_MAPS, unset={}),
         "RequestParameters": Prop(write=(_MAPS, _DELETE_PARAMETERS)),
         "RouteKey": Prop(

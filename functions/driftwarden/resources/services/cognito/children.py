@@ -1,4 +1,4 @@
-"""App clients, identity providers and groups of a user pool."""
+"""App clients, identity providers and groups of a user pool, and the secrets of an app client."""
 
 from __future__ import annotations
 
@@ -94,4 +94,37 @@ USER_POOL_CHILDREN = (
         effect="An added group can give its members other claims or a role",
         removal="deleting a group would also delete its memberships",
     ),
+)
+
+
+_CLIENT_ID: Final = {"UserPoolId": "{props.UserPoolId}", "ClientId": "{live.ClientId}"}
+_LIST_SECRETS = Call("ListUserPoolClientSecrets", _CLIENT_ID, result_path="ClientSecrets")
+_GET_FIRST_SECRET = Call("DescribeUserPoolClient", _CLIENT_ID, result_path="UserPoolClient.ClientSecret")
+
+
+def _list_added_secrets(read: ChildRead) -> list[Child]:
+    """List the secrets besides the one from the client's creation. A client without that one can get none.
+
+    DescribeUserPoolClient returns only that secret, and none once it is deleted (DeleteUserPoolClientSecret
+    reference).
+    """
+    if str(read.get("props.GenerateSecret", False)).lower() == "false":
+        return []
+    secrets = sorted(read.fetch(_LIST_SECRETS), key=lambda secret: secret["ClientSecretCreateDate"])
+    if secrets and read.fetch(_GET_FIRST_SECRET):
+        return secrets[1:]
+    return secrets
+
+
+CLIENT_SECRETS = ChildCollection(
+    name="AddedSecrets",
+    calls=(_LIST_SECRETS, _GET_FIRST_SECRET),
+    list_children=_list_added_secrets,
+    identity="ClientSecretId",
+    omit=("ClientSecretValue",),
+    is_optional=True,
+    created_by="AddUserPoolClientSecret",
+    effect="Whoever has an added secret can authenticate as this app client",
+    removal="a deleted secret cannot be restored, and a rotation may have put it to use. Delete it with "
+    "`aws cognito-idp delete-user-pool-client-secret`",
 )

@@ -7,11 +7,13 @@ from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.core.property_paths import get_value, replace_value
+from driftwarden.resources.services.cognito.children import CLIENT_SECRETS
 from driftwarden.resources.services.cognito.dependencies import (
     CLIENT_DEPENDENCIES,
     get_initial_validity,
     resolve_validity_units,
 )
+from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.citations import BUG_REPORT, LIVE_REVERT, RECORDED, TEMPLATE_REFERENCE
 from driftwarden.resources.spec.comparison import ComparisonKind, KeyedList
 from driftwarden.resources.spec.controllers import ControlledValue
@@ -44,8 +46,10 @@ def _build_validity_prop(token: str) -> Prop:
     )
 
 
-USER_POOL_CLIENT = ResourceType(
+USER_POOL_CLIENT = ParentType(
     name="AWS::Cognito::UserPoolClient",
+    service="cognito-idp",
+    children=(CLIENT_SECRETS,),
     properties={
         "AccessTokenValidity": _build_validity_prop("AccessToken"),
         "AllowedOAuthFlowsUserPoolClient": Prop(initial_value=False, evidence=TEMPLATE_REFERENCE),

@@ -125,7 +125,9 @@ USER_POOL = ParentType(
             write=UPDATE_POOL,
             warn=RevertWarning("deletion protection is disabled", becomes("INACTIVE"), restates=("D-DEL",)),
         ),
-        "DeviceConfiguration": Prop(empty={}, write=UPDATE_POOL, never_defaulted=True, evidence=RECORDED),
+        "DeviceConfiguration": Prop(
+            empty={}, enabled_by_presence=True, write=UPDATE_POOL, never_defaulted=True, evidence=RECORDED
+        ),
         "EmailAuthenticationMessage": Prop(
             response_path="mfa.EmailMfaConfiguration.Message", empty="", write=MFA_WRITES
         ),

@@ -62,6 +62,11 @@ def _declares_throughput(declared: Mapping[str, Any], throughput: str) -> bool:
     return value is not None
 
 
+def _select_limits(table_or_index: Mapping[str, Any]) -> dict[str, int]:
+    """Return the request limits that are in force. -1 means no limit."""
+    return {name: count for name, count in table_or_index.get("OnDemandThroughput", {}).items() if count > 0}
+
+
 def _read_global_indexes(context: ResourceRead) -> Any:
     declared = {
         index.get("IndexName"): index for index in context.properties.get("GlobalSecondaryIndexes") or ()
@@ -81,6 +86,10 @@ def _read_global_index(
     for name, units in _THROUGHPUTS.items():
         if response.get(name) and (not context.properties or _declares_throughput(declared, name)):
             index[name] = units(response[name])
+    # cdkd does not capture a limit that the template omits, and an index may show that of its table.
+    shows_added_limits = context.record.cdkd_capture is None and not _select_limits(context.get("main"))
+    if shows_added_limits and (limits := _select_limits(response)):
+        index.setdefault("OnDemandThroughput", limits)
     if INSIGHTS in declared:
         index |= read_index_insights(context, response["IndexName"], context.region)
     return index
@@ -149,7 +158,7 @@ _build_setting_call = partial(
 
 
 def _list_undeclared_limits(context: ResourceRead) -> list[str]:
-    """List the request limits of the indexes that declare none. -1 means no limit."""
+    """List the request limits of the indexes that declare none."""
     declared = list_or_empty(context.properties.get("GlobalSecondaryIndexes"))
     limited = [
         get_path(index, "IndexName") for index in declared if "OnDemandThroughput" in mapping_or_empty(index)
@@ -157,9 +166,8 @@ def _list_undeclared_limits(context: ResourceRead) -> list[str]:
     limits = []
     for index in context.get("GlobalSecondaryIndexes", []):
         if index.get("IndexName") not in limited:
-            units = index.get("OnDemandThroughput", {})
             limits += [
-                f"{index.get('IndexName')} {name} {count}" for name, count in units.items() if count > 0
+                f"{index.get('IndexName')} {name} {count}" for name, count in _select_limits(index).items()
             ]
     return limits
 
@@ -186,7 +194,7 @@ _ON_DEMAND_LIMIT = Prop(
 
 TABLE = ParentType(
     name="AWS::DynamoDB::Table",
-    read_formats={"KinesisStreamSpecification": 1},
+    read_formats={"GlobalSecondaryIndexes": 1, "KinesisStreamSpecification": 1},
     deploy_inputs=("ImportSourceSpecification",),
     attributes={
         "Arn": build_arn_template("dynamodb", "table/{id}"),
@@ -236,7 +244,10 @@ TABLE = ParentType(
     non_schema_fields={
         "DisassociationProtectionEnabled": WatchedField("DisassociationProtectionEnabled", safe=(True,)),
         "IndexRequestLimits": WatchedField(
-            _list_undeclared_limits, safe=([],), derived_from=("GlobalSecondaryIndexes",)
+            _list_undeclared_limits,
+            safe=([],),
+            derived_from=("GlobalSecondaryIndexes",),
+            unless_reported="GlobalSecondaryIndexes",
         ),
         "Replicas": WatchedField(
             _list_replica_regions, empty=[], owned_by=_REPLICA_OWNERS, set_by=("UpdateTable",)
@@ -278,6 +289,7 @@ TABLE = ParentType(
             controlled_by=resolve_index_warm_throughput,
             survives_deploy=True,
         ),
+        "GlobalSecondaryIndexes.*.OnDemandThroughput": Prop(never_defaulted=True, evidence=RECORDED),
         "GlobalSecondaryIndexes.*.ProvisionedThroughput.ReadCapacityUnits": _build_autoscaled_prop(
             "index", "Read"
         ),

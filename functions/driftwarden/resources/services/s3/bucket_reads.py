@@ -139,6 +139,13 @@ BUCKET_CALLS: Final = (
     build_bucket_call(
         "GetBucketAbac", "abac", "AbacStatus.Status", _UNSUPPORTED_CODES, optional=("AbacStatus",)
     ),
+    build_bucket_call(
+        "GetBucketDefaultStorageClass",
+        "storageClass",
+        "DefaultStorageClassConfiguration.DefaultStorageClass",
+        _UNSUPPORTED_CODES,
+        optional=("DefaultStorageClass",),
+    ),
     _build_metadata_call(
         "MetadataConfiguration",
         "metadata",

@@ -142,6 +142,7 @@ OBJECT_LOCK: Final = _build_write(
     finalize_request=keep_undeclared_hold,
 )
 ACCELERATION: Final = _build_write("PutBucketAccelerateConfiguration", "PutAccelerateConfiguration")
+STORAGE_CLASS: Final = Write("PutBucketDefaultStorageClass", OWN_BUCKET)
 BY_ID: Final = CustomWrite(
     _set_by_id,
     tuple(
@@ -177,6 +178,7 @@ WRITES: Final[tuple[AnyWrite, ...]] = (
     REPLICATION,
     OBJECT_LOCK,
     ACCELERATION,
+    STORAGE_CLASS,
     BY_ID,
     ABAC,
     TAGS,

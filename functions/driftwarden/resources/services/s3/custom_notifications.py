@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from driftwarden.core.model import ABSENT, Properties, ResourceState
+from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.unknown_values import has_unknown
 from driftwarden.resources.services.backup import is_bucket_selected
 from driftwarden.resources.services.s3.notifications import (
@@ -19,14 +19,17 @@ from driftwarden.resources.services.s3.notifications import (
     convert_notifications,
 )
 from driftwarden.resources.spec.controllers import ControlledValue
+from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.responses import get_list, get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
 from driftwarden.resources.spec.siblings import (
     OwnedElementsFinder,
+    RecordLookup,
     SiblingLookup,
     mapping_or_empty,
     refers_to,
 )
+from driftwarden.resources.spec.watched import WatchedField
 
 _EVENT_BRIDGE_FLAG: Final = "EventBridgeConfiguration.EventBridgeEnabled"
 
@@ -114,6 +117,30 @@ def find_custom_event_bridge_flag(record: ResourceState, stack: SiblingLookup) -
     for configuration in _find_declared_configurations(record, stack):
         if "EventBridgeConfiguration" in configuration:
             yield True
+
+
+def _read_undeclared_delivery(context: ResourceRead) -> Any:
+    """Return the state of the delivery to EventBridge, or UNKNOWN if the property's comparison covers it."""
+    record = context.record
+    path = f"NotificationConfiguration.{_EVENT_BRIDGE_FLAG}"
+    if any(get_path(values, path) is not ABSENT for values in (record.properties, record.baseline)):
+        return UNKNOWN
+    for custom in _find_custom_resources(record, RecordLookup(context.siblings)):
+        if "EventBridgeConfiguration" in custom["NotificationConfiguration"]:
+            return UNKNOWN
+    if context.get("notifications.EventBridgeConfiguration") is ABSENT:
+        return ABSENT
+    return "Enabled"
+
+
+EVENT_BRIDGE_DELIVERY: Final = WatchedField(
+    _read_undeclared_delivery,
+    empty="Disabled",
+    derived_from=("NotificationConfiguration",),
+    set_unseen_by=lambda record, stack: ("Enabled" for _ in find_custom_event_bridge_flag(record, stack)),
+    is_automatic=lambda state: state == "Enabled",
+)
+"""AWS Backup and GuardDuty turn the delivery on, even without a stack. Turning it off stops every rule."""
 
 
 def resolve_custom_notifications(value: ControlledValue) -> Any:

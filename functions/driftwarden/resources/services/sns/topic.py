@@ -181,6 +181,7 @@ TOPIC = ParentType(
             empty="",
             write=_TOPIC_ATTRIBUTES,
             warn=RevertWarning("publishers without access to the expected KMS key fail", sets_another_value),
+            keeps_alias=True,
             never_defaulted=True,
             evidence=RECORDED,
         ),

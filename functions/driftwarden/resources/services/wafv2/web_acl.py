@@ -285,6 +285,25 @@ WEB_ACL = ParentType(
     update_handler=_HANDLER,
 )
 
+WEB_ACL_ASSOCIATION = ResourceType(
+    name="AWS::WAFv2::WebACLAssociation",
+    # Cloud Control repeats the web ACL in the identifier, whichever one protects the resource.
+    supplement=ResourceType(
+        name="AWS::WAFv2::WebACLAssociation",
+        not_found_codes=("WAFNonexistentItemException",),
+        calls=(Call("GetWebACLForResource", {"ResourceArn": "{id.0}"}),),
+        properties={"WebACLArn": Prop(response_path="WebACL.ARN", empty="")},
+    ),
+    read_formats={"WebACLArn": 1},
+    properties={
+        "WebACLArn": Prop(
+            refuse="Driftwarden cannot associate a web ACL. Associate the expected one with `aws wafv2 "
+            "associate-web-acl`",
+            evidence="registry schema: the web ACL is a part of the identifier",
+        )
+    },
+)
+
 RULE_GROUP = ParentType(
     name="AWS::WAFv2::RuleGroup",
     service="wafv2",

@@ -80,6 +80,7 @@ def bucket(responses: StubResponses) -> StubResponses:
     for operation, code in NOT_CONFIGURED.items():
         responses.add_error(f"s3:{operation}", code, status=404)
     responses["s3:GetBucketAbac"] = {}
+    responses["s3:GetBucketDefaultStorageClass"] = {}
     responses["s3:ListBuckets"] = {"Buckets": [{"Name": "app"}]}
     responses.add_error("s3:GetBucketMetadataConfiguration", "MetadataConfigurationNotFound", status=404)
     return responses
