@@ -104,11 +104,11 @@ def build_output_statements(
         f"{outputs.reports}/{DEPLOYMENT_FACTS_KEY}",
         f"{outputs.reports}/{VALUE_KEY}",
     ]
-    # One statement, because the size of a role's inline policy is limited.
+    # The size of a role's inline policy is limited, so this is one statement, and some others have no Sid.
     yield _allow("UpdateState", ["s3:GetObject", "s3:PutObject"], [*history_arns, *shared_arns])
     if watched.source == SourceKind.CDKD:
         first_key = build_first_key(build_snapshot_key(stack))
-        yield _allow("ReadOldSnapshot", ["s3:GetObject"], [f"{outputs.reports}/{first_key}"])
+        yield iam.PolicyStatement(actions=["s3:GetObject"], resources=[f"{outputs.reports}/{first_key}"])
     yield _allow_snapshot_key(watched, outputs)
     yield _allow("ManageScanLease", ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"], [running])
 
@@ -121,7 +121,7 @@ def build_output_statements(
         )
     if watched.event_bus:
         yield _allow("PublishEvents", ["events:PutEvents"], [get_event_bus_arn(watched.event_bus)])
-    yield _allow("SendFailures", ["sqs:SendMessage"], [outputs.dead_letter_queue])
+    yield iam.PolicyStatement(actions=["sqs:SendMessage"], resources=[outputs.dead_letter_queue])
     if watched.watch_events:
         yield _allow("PostponeScans", ["sqs:GetQueueUrl", "sqs:SendMessage"], [outputs.changes_queue])
 
@@ -203,7 +203,6 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
     }
     context = {f"kms:EncryptionContext:{name}": value for name, value in purpose.items()}
     return iam.PolicyStatement(
-        sid="UseSnapshotKey",
         actions=["kms:Decrypt", "kms:GenerateDataKey"],
         resources=[outputs.key],
         conditions={

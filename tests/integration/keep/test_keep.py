@@ -417,7 +417,7 @@ def test_removal_leaves_the_branches_of_other_stacks(shop: Shop) -> None:
 def test_changed_text_keeps_its_parameters_or_says_so(shop: Shop, value: str) -> None:
     shop.deploy(function(f"Description: {value}"), head=WAIT)
     shop.edit("Worker", {"Description": "5.b55.us-east-1"})
-    assert "${Wait}.b55.${AWS::Region}" in shop.run().out
+    assert "${Wait}.b55.${AWS::Region}" in shop.run("--show-values").out
     shop.edit("Worker", {"Description": "6.a"})
     assert "Description no longer uses the parameter Wait" in shop.run().out
 
@@ -520,7 +520,7 @@ def deploy_worker(shop: Shop, description: str = "old") -> None:
 def test_identifiers_become_references(shop: Shop, old: str, live: str, written: str) -> None:
     deploy_worker(shop, old)
     shop.edit("Worker", {"Description": live})
-    assert f"+      Description: {written}\n" in shop.run(stack="Storefront").out
+    assert f"+      Description: {written}\n" in shop.run("--show-values", stack="Storefront").out
 
 
 @pytest.mark.parametrize(
@@ -614,7 +614,7 @@ def test_possible_export_is_refused_while_exports_cannot_be_listed(shop: Shop) -
     shop.edit("Worker", {"Description": "subnet-0a1b2c3d"})
     assert "Allow the caller cloudformation:ListExports" in shop.refuse()
     shop.edit("Worker", {"Description": f"ledger {ARN}"})
-    assert '!Sub "ledger ${Dead.Arn}"' in shop.run().out
+    assert '!Sub "ledger ${Dead.Arn}"' in shop.run("--show-values").out
     FILE.write_text(FILE.read_text() + queue("QueueName: !ImportValue Ledger", name="Mail"))
     assert "another stack's export" in shop.refuse()
 
@@ -1164,4 +1164,4 @@ def test_diff_applies_with_patch(shop: Shop, neighbour: str) -> None:
 def test_diff_escapes_a_live_values_invisible_characters(shop: Shop) -> None:
     shop.deploy(function("Description: old"))
     shop.edit("Worker", {"Description": "new\u202etext"})
-    assert "new\\u202etext" in json.loads(shop.run("--json").out)["diff"]
+    assert "new\\u202etext" in json.loads(shop.run("--show-values", "--json").out)["diff"]
