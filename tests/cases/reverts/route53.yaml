@@ -14,7 +14,7 @@
         ChangeBatch: {Changes: [{Action: UPSERT, ResourceRecordSet: *simple}]}
 
 - name: simple-record-replaced-by-weighted-records
-  why: A weighted record is another record, and a simple one cannot exist beside it.
+  why: A simple record cannot exist beside weighted ones, and none of those may be overwritten.
   source: behavioral/route53/check_record_without_set_identifier_at_the_name_and_type_of_a_weighted_set_rejected.py
   resourceType: AWS::Route53::RecordSet
   physicalId: www.example.com
@@ -26,5 +26,5 @@
       - {<<: *simple, SetIdentifier: blue, Weight: 1, ResourceRecords: [{Value: 192.0.2.2}]}
       - {<<: *simple, SetIdentifier: green, Weight: 1, ResourceRecords: [{Value: 192.0.2.3}]}
   requests: []
-  says: deleted
+  says: records with a routing policy have replaced the simple record
   status: 2

@@ -56,7 +56,8 @@ def _read_group(context: ResourceRead) -> dict[str, Any]:
     for zone, records in _group_by_zone(context, declared).items():
         for item in records:
             identity = RecordSetId(zone, get_text(item, "Name"), get_text(item, "Type"))
-            if record := find_record(context, identity, item):
+            record = find_record(context, identity, item)
+            if record and identify_record(record) == identify_record(item):
                 found.append({**pick(*_ZONE_FIELDS)(item), **record})
     return {**pick(*_ZONE_FIELDS)(context.properties), "RecordSets": found}
 

@@ -28,7 +28,7 @@ class RecordSetId(NamedTuple):
 def find_record(context: ResourceRead, identity: RecordSetId, declared: Properties) -> Properties | None:
     """Return a record in CloudFormation's format, or None if the zone does not have it.
 
-    A record with another `SetIdentifier` is another record, also if `declared` has none.
+    If a routing policy has replaced a simple record, its first record is returned, because the name resolves.
     """
     value = declared.get("SetIdentifier")
     set_identifier = "" if value is None else str(value)
@@ -47,7 +47,7 @@ def find_record(context: ResourceRead, identity: RecordSetId, declared: Properti
 
     for record in records:
         name_matches = normalize_name(record.get("Name", "")) == normalize_name(identity.name)
-        identifier_matches = record.get("SetIdentifier", "") == set_identifier
+        identifier_matches = set_identifier in ("", record.get("SetIdentifier"))
         if name_matches and identifier_matches and record.get("Type") == identity.record_type:
             return _convert_record_set(record, identity)
     return None

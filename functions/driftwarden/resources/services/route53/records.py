@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from driftwarden.core.advice import CHECK_DECLARATION
+from driftwarden.core.errors import UpdateFailed
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.route53.children import identify_record, normalize_name
 from driftwarden.resources.services.route53.record_requests import (
@@ -17,12 +18,12 @@ from driftwarden.resources.services.route53.record_requests import (
 )
 from driftwarden.resources.services.route53.zone import ZONE_NOT_FOUND
 from driftwarden.resources.spec.batch import BatchRead
-from driftwarden.resources.spec.citations import BUG_REPORT, SCHEMA_DESCRIPTION
+from driftwarden.resources.spec.citations import BUG_REPORT, RECORDED, SCHEMA_DESCRIPTION
 from driftwarden.resources.spec.comparison import ComparisonKind
 from driftwarden.resources.spec.dependencies import excluded_by
 from driftwarden.resources.spec.identity import DeployedResource
 from driftwarden.resources.spec.prop import Prop
-from driftwarden.resources.spec.protocols import ResourceRead, ResourceUpdate
+from driftwarden.resources.spec.protocols import CheckedUpdate, ResourceRead, ResourceUpdate
 from driftwarden.resources.spec.reads import Call
 from driftwarden.resources.spec.responses import NotAddressableError, ResourceDeletedError
 from driftwarden.resources.spec.types import ResourceType
@@ -86,7 +87,21 @@ def _build_upsert_request(update: ResourceUpdate, _: Mapping[str, Any]) -> dict[
     )
 
 
-_UPSERT = Write("ChangeResourceRecordSets", body=RequestBody.CUSTOM, finalize_request=_build_upsert_request)
+def _check_is_declared_record(update: CheckedUpdate) -> None:
+    """An upsert would overwrite one record of the routing policy, or conflict with it."""
+    if "SetIdentifier" in update.live and update.get("props.SetIdentifier") is ABSENT:
+        raise UpdateFailed(
+            "records with a routing policy have replaced the simple record, and Route 53 does not create it "
+            "beside them. Delete them and create it manually, in one change batch"
+        )
+
+
+_UPSERT = Write(
+    "ChangeResourceRecordSets",
+    body=RequestBody.CUSTOM,
+    check=_check_is_declared_record,
+    finalize_request=_build_upsert_request,
+)
 
 
 def _build_record_id(record: DeployedResource) -> str:
@@ -137,6 +152,7 @@ RECORD_SET = ResourceType(
         "Name": Prop(kind=ComparisonKind.DNS_NAME, evidence=BUG_REPORT),
         "Region": Prop(write=_UPSERT),
         "ResourceRecords": Prop(write=_UPSERT, warn=REROUTE_WARNING),
+        "SetIdentifier": Prop(write=_UPSERT, never_defaulted=True, evidence=RECORDED),
         "TTL": Prop(write=_UPSERT, warn=TTL_WARNING),
         "Weight": Prop(
             write=_UPSERT, warn="the record's weight changes, which may undo a manual traffic shift"

@@ -122,7 +122,7 @@ def test_wildcard_is_escaped(responses: StubResponses, read: ResourceReader) -> 
     )
 
 
-@pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}, {"SetIdentifier": "blue"}])
+@pytest.mark.parametrize("other", [{"Name": "zzz.example.com."}, {"Type": "AAAA"}])
 def test_list_that_starts_at_another_record_means_deleted(
     responses: StubResponses, read: ResourceReader, other: dict[str, Any]
 ) -> None:
