@@ -292,3 +292,18 @@ def test_captured_role_that_lost_a_policy_is_reported_unless_it_was_deleted(
     row["observedProperties"]["Roles"] = ["web", "other"]
     put_state({"Policy": row}, version=16)
     assert account.drift().status == status
+
+
+def test_revert_restores_an_accepted_value_that_is_hidden(account: Account) -> None:
+    row = create_role()
+    row["properties"] = row["properties"] | {"Description": "First text"}
+    row["observedProperties"] |= {"Description": "First text"}
+    put_state({"Role": row | CURRENT}, version=16)
+    iam = get_client("iam")
+
+    iam.update_role(RoleName="web", Description="Second text")
+    assert account.drift("--accept", "--yes").status == 0
+    iam.update_role(RoleName="web", Description="Third text")
+    assert account.drift("--revert", "--yes").status == 0
+
+    assert iam.get_role(RoleName="web")["Role"]["Description"] == "Second text"
