@@ -35,7 +35,7 @@ def encrypt(key: str, name: str) -> list[dict[str, Any]]:
 def prepare(monkeypatch: pytest.MonkeyPatch) -> AnsweredAccount:
     """Deploy a stack whose `Old` resources had undeclared settings before the first scan."""
     monkeypatch.setattr("tests.support.cloudformation.fake.uuid4", lambda: KEY)  # The stack's id.
-    account = AnsweredAccount(monkeypatch, "s3", "dynamodb", "cognito-idp")
+    account = AnsweredAccount(monkeypatch, "s3", "dynamodb", "cognito-idp", "firehose")
     encryption = {
         "ServerSideEncryptionConfiguration": encrypt("alias/aws/s3", "ServerSideEncryptionByDefault")
     }
@@ -47,6 +47,11 @@ def prepare(monkeypatch: pytest.MonkeyPatch) -> AnsweredAccount:
         Rekeyed=("AWS::S3::Bucket", "rekeyed", {"BucketEncryption": encryption}),
         OldTable=("AWS::DynamoDB::Table", "old-table", {"GlobalSecondaryIndexes": [INDEX]}),
         EditedTable=("AWS::DynamoDB::Table", "edited-table", {"GlobalSecondaryIndexes": [INDEX]}),
+        EditedStream=(
+            "AWS::KinesisFirehose::DeliveryStream",
+            "clicks",
+            {"ExtendedS3DestinationConfiguration": {"FileExtension": ".json"}},
+        ),
         OldClient=("AWS::Cognito::UserPoolClient", "client", {"UserPoolId": "pool", "GenerateSecret": True}),
         Hosts=("AWS::EC2::LaunchTemplate", "lt-1", {"LaunchTemplateData": {"ImageId": "ami-1"}}),
         Images=("AWS::ImageBuilder::DistributionConfiguration", "images", {"Distributions": targets}),
@@ -69,8 +74,16 @@ def prepare(monkeypatch: pytest.MonkeyPatch) -> AnsweredAccount:
     }
     secret = {"ClientSecretId": "added", "ClientSecretCreateDate": datetime(2025, 1, 1, tzinfo=UTC)}
     answers["ListUserPoolClientSecrets"] = {"client": {"ClientSecrets": [secret]}}
+    set_extension(account, ".json")
     release(account, 1)
     return account
+
+
+def set_extension(account: AnsweredAccount, extension: str) -> None:
+    destinations = [{"ExtendedS3DestinationDescription": {"FileExtension": extension}}]
+    account.answers["DescribeDeliveryStream"] = {
+        "clicks": {"DeliveryStreamDescription": {"Destinations": destinations}}
+    }
 
 
 def release(account: AnsweredAccount, version: int) -> None:
@@ -84,6 +97,7 @@ def edit(account: AnsweredAccount) -> None:
         "ObjectLockConfiguration": LOCK | {"Rule": RETENTION}
     }
     account.answers["DescribeTable"]["edited-table"] = {"Table": {"GlobalSecondaryIndexes": [LIMITED]}}
+    set_extension(account, ".gz")
     release(account, 2)
 
 
@@ -115,6 +129,7 @@ def test_upgrade_alerts_only_about_a_declared_value_that_differs(monkeypatch: py
     (history,) = (json.loads(body) for key, body in account.objects.items() if key.startswith("findings/"))
     assert {(item["logicalId"], item["path"]): item["state"] for item in history["findings"]} == {
         ("EditedBucket", "ObjectLockConfiguration.Rule"): "accepted",
+        ("EditedStream", "FileExtension"): "accepted",
         ("EditedTable", "IndexRequestLimits"): "accepted",
         ("Hosts", "DefaultVersion"): "resolved",
         ("Hosts", "LaunchTemplateData.ImageId"): "resolved",
