@@ -42,6 +42,10 @@ CONDITIONAL_CALLS = {
     ("AWS::ECS::Service", "DescribeScalableTargets"): "only for an undeclared count of zero",
     ("AWS::EMR::Cluster", "ListInstanceFleets"): "only if the cluster has fleets instead of groups",
     ("AWS::FSx::FileSystem", "DescribeVolumes"): "only if the template configures the root volume",
+    **dict.fromkeys(
+        product(("AWS::IAM::ManagedPolicy",), ("GetGroup", "GetRole", "GetUser")),
+        "only for a principal that cdkd captured, and that no longer has the policy",
+    ),
     ("AWS::IAM::Policy", "GetGroupPolicy"): "only if no role has the policy",
     ("AWS::IAM::Policy", "GetUserPolicy"): "only if no role has the policy",
     **dict.fromkeys(

@@ -272,8 +272,13 @@ def test_restored_cache_policy_is_not_mixed_with_legacy_settings(run_update: Run
     requests = run_update(
         "AWS::CloudFront::Distribution",
         "E1",
-        live={"DistributionConfig": {}},
-        desired={"DistributionConfig": {"CacheBehaviors": [{**behavior, "CachePolicyId": "p", "MinTTL": 0}]}},
+        live={"DistributionConfig": {"Origins": [{"Id": "o"}]}},
+        desired={
+            "DistributionConfig": {
+                "CacheBehaviors": [{**behavior, "CachePolicyId": "p", "MinTTL": 0}],
+                "Origins": [{"Id": "o"}],
+            }
+        },
         responses={"GetDistributionConfig": {"ETag": "e", "DistributionConfig": current}},
     )
     (sent,) = requests[-1][1]["DistributionConfig"]["CacheBehaviors"]["Items"]

@@ -48,6 +48,7 @@ SAMPLES: Final[tuple[Any, ...]] = (
     {"Rules": [{"ObjectOwnership": "ObjectWriter"}]},
     {"Rules": [{"Status": "Enabled", "ExpirationInDays": 1}]},
     {"QueueConfigurations": [{"Queue": "q", "Event": "e"}]},
+    *([{"LifecycleHookName": "h"}], [{"LifecycleHookName": "h", "RoleARN": "r"}]),
 )
 """Values among which every conditional rule finds a (desired, live) pair that triggers it."""
 
@@ -217,8 +218,16 @@ UNSAFE: Final = (
 
 def test_every_type_with_a_check_has_a_case() -> None:
     checked = {spec.name for spec in list_types() if any(getattr(w, "check", None) for w in spec.writes)}
-    # These checks need the template or a listing, so their cases are in `tests/cases/reverts`.
-    elsewhere = {"AWS::EC2::NetworkAclEntry", "AWS::Lambda::Function"}
+    # The cases of these checks are in `tests/cases/reverts`.
+    elsewhere = {
+        "AWS::CloudFront::Distribution",
+        "AWS::CodeBuild::Project",
+        "AWS::EC2::EIP",
+        "AWS::EC2::NetworkAclEntry",
+        "AWS::EC2::Subnet",
+        "AWS::Lambda::Function",
+        "AWS::Route53::RecordSet",
+    }
     assert checked == {f"AWS::{case.kind}" for case in UNSAFE} | elsewhere
 
 
