@@ -56,7 +56,7 @@ def _build_update_params(context: ResourceRead) -> Any:
 
 def _is_past(date: Any) -> bool:
     time = iso_time(date)
-    return isinstance(time, str) and time < iso_time(datetime.now(UTC))
+    return isinstance(time, str) and "" < time < iso_time(datetime.now(UTC))
 
 
 def _check_end_date(update: CheckedUpdate) -> None:
