@@ -331,6 +331,7 @@ def test_restored_policy_with_a_secret_is_masked(cloud: Cloud) -> None:
     document = allow("s3:GetObject", Principal="*", Resource="arn:aws:s3:::assets/*", Condition=condition)
     grant = ("AWS::S3::BucketPolicy", "assets", {"Bucket": "assets", "PolicyDocument": document})
     cloud.cfn.deploy("Shop", {"Assets": cloud.create_bucket(), "Grant": grant})
+    cloud.block_public_access({"BlockPublicPolicy": False})  # A referer does not make a policy private.
     cloud.revert(findings=pick(cloud.scan(), "Grant"))
     assert SECRET in cloud.s3.get_bucket_policy(Bucket="assets")["Policy"]
     harness = cloud.gate.harness

@@ -339,7 +339,14 @@ def test_overflow_policies_of_an_optional_role_are_optional_too(tmp_path: Path) 
 
 def test_each_step_of_a_sharded_run_gets_a_valid_event(app: SynthesizedApp) -> None:
     states = read_definitions(app)["fleets-all"]["States"]
-    values = {"run": "run-1", "started": "", "executionInput": {}, "shard": 1, "shards": [0, 1]}
+    values = {
+        "run": "run-1",
+        "started": "",
+        "executionInput": {},
+        "shard": 1,
+        "shards": [0, 1],
+        "retryCount": 0,
+    }
     events, environment = [], FleetEnvironment.model_construct(settings={"all": ScannerSettings()})
     for task in (
         states["ListAccounts"],

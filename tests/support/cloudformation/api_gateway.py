@@ -172,6 +172,7 @@ def _build_http_state() -> dict[str, Any]:
             "ApiId": "api",
             "Name": "Shop",
             "Description": "Orders",
+            "Version": "1.0",  # wire/apigatewayv2/import-reimport-status-codes.json
             "ProtocolType": "HTTP",
             "CorsConfiguration": {"AllowOrigins": ["https://shop.example"], "AllowHeaders": ["content-type"]},
             "Tags": {"httpapi:createdBy": "SAM", "orders": ""},

@@ -20,6 +20,7 @@ from driftwarden_cdk.iam.reads import READ_PATTERNS_FILE
 
 UNLISTED_ACTIONS = {
     "lambda:GetMicrovmImage",
+    "s3:GetBucketDefaultStorageClass",
     "s3express:GetInventoryConfiguration",
     "s3express:GetMetricsConfiguration",
     "s3files:ListMountTargets",

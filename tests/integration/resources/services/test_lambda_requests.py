@@ -146,10 +146,10 @@ def test_function_request_order() -> None:
         }
     )
     assert [name for name, _ in requests] == [
+        "PutFunctionCodeSigningConfig",
         "UpdateFunctionConfiguration",
         "PutFunctionRecursionConfig",
         "PutFunctionConcurrency",
-        "PutFunctionCodeSigningConfig",
         "PutRuntimeManagementConfig",
         "TagResource",
     ]
