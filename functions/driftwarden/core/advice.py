@@ -128,6 +128,7 @@ def format_stack_command(deployment: str, verb: str, stack: StackId) -> str:
 
 
 UNREAD_VALUES: Final = (
-    "If you have the responder policy, the stored values are missing, so run `driftwarden scan` and try again"
+    "That needs the responder policy. If you have it, the stored values are missing, so run "
+    "`driftwarden scan` and try again"
 )
 """S3 denies a missing object like a forbidden one, so the cause is unknown."""

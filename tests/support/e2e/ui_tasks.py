@@ -49,7 +49,7 @@ def respond_in_browser(gate: GateDriver, member: Emulator, browser: Browser) -> 
 
     with viewer.open_ui(browser, find_command(alert, "ui")) as page:
         expect(page.get_by_role("table")).to_contain_text("(hidden 1, with ***)")
-        expect(_open_form(page, "Accept")).to_contain_text("Use the responder policy")
+        expect(_open_form(page, "Accept")).to_contain_text("needs the responder policy")
         _accept_without_permission(page)
     # The viewer policy denies the key for hidden values too.
     assert _take_denials(gate) == {("Vera", "s3:GetObject"), ("Vera", "s3:PutObject")}
