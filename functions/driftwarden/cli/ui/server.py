@@ -22,7 +22,7 @@ from typing import Any, Final
 
 import click
 from flask import Flask
-from waitress.server import BaseWSGIServer, create_server
+from waitress.server import BaseWSGIServer, MultiSocketServer, create_server
 
 from driftwarden.cli.ui.guard import ADDRESS
 from driftwarden.cli.ui.large_forms import FormChannel
@@ -105,7 +105,18 @@ def serve(
             click.echo("Open the link above yourself. It cannot be passed safely to your browser.")
         elif opens_browser and _has_browser():
             _open_browser(link, Path(folder))
-        server.run()
+        _run_until_interrupted(server)
+
+
+def _run_until_interrupted(server: BaseWSGIServer | MultiSocketServer) -> None:
+    """A KeyboardInterrupt inside waitress's loop can leave a lock held, which `close` then waits for."""
+    loop = threading.Thread(target=server.run, daemon=True)
+    try:
+        loop.start()
+        while loop.is_alive():
+            time.sleep(_POLL_SECONDS)
+    finally:
+        server.task_dispatcher.shutdown()
 
 
 def _print_link(link: str) -> None:
