@@ -110,13 +110,23 @@ def serve(
 
 def _run_until_interrupted(server: BaseWSGIServer | MultiSocketServer) -> None:
     """A KeyboardInterrupt inside waitress's loop can leave a lock held, which `close` then waits for."""
-    loop = threading.Thread(target=server.run, daemon=True)
+    errors: list[Exception] = []
+
+    def run() -> None:
+        try:
+            server.run()
+        except Exception as error:  # Raised below, or the command would end as if it had been stopped.
+            errors.append(error)
+
+    loop = threading.Thread(target=run, daemon=True)
     try:
         loop.start()
         while loop.is_alive():
             time.sleep(_POLL_SECONDS)
     finally:
         server.task_dispatcher.shutdown()
+    if errors:
+        raise errors[0]
 
 
 def _print_link(link: str) -> None:

@@ -67,6 +67,22 @@ os.tcsetpgrp(0, foreground.pid)
 signal.signal(signal.SIGTTOU, signal.SIG_IGN)
 signal.signal(signal.SIGUSR1, lambda *_: os.tcsetpgrp(0, os.getpgrp()))
 """
+INTERRUPT_WITH_LOCK_HELD = """
+import os, time
+from waitress.trigger import trigger
+
+def interrupt(self):
+    del trigger.handle_read
+    self.lock.acquire()  # As if the signal came before `with` had taken over the lock.
+    os.kill(os.getpid(), signal.SIGINT)
+    time.sleep(0.5)
+    self.lock.release()
+
+trigger.handle_read = interrupt
+from waitress.server import BaseWSGIServer
+run = BaseWSGIServer.run
+BaseWSGIServer.run = lambda self: (self.pull_trigger(), run(self))
+"""
 END_IF_STUCK = "import signal; signal.alarm(120)\n"
 
 
@@ -218,6 +234,21 @@ def test_person_is_asked_to_open_the_link_if_the_browser_cannot_read_our_file(
     output = capsys.readouterr().out
     assert output.startswith("Open http://link\n")
     assert ("Open the link above yourself" in output, open_browser.called) == (is_asked, not is_asked)
+
+
+def test_failure_of_the_server_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
+    server = Mock(**{"run.side_effect": OSError("poll failed")})
+    monkeypatch.setattr("sys.stdin", None)
+    monkeypatch.setattr("driftwarden.cli.ui.server.create_server", Mock(return_value=server))
+
+    with pytest.raises(OSError, match="poll failed"):
+        serve(Flask("sample"), [], lambda: "http://link", opens_browser=False)
+
+
+@pytest.mark.slow
+def test_ctrl_c_stops_the_server_while_its_loop_holds_a_lock() -> None:
+    with run_server(INTERRUPT_WITH_LOCK_HELD) as server:
+        assert server.process.wait() == 0
 
 
 @pytest.mark.slow
