@@ -18,11 +18,15 @@ URGENT_OUTPUT: Final = "UrgentTopicArn"
 APPROVALS_OUTPUT: Final = "ApprovalsTopicArn"
 VIEWER_OUTPUT: Final = "ViewerPolicyArn"
 RESPONDER_OUTPUT: Final = "ResponderPolicyArn"
+AUDITOR_OUTPUT: Final = "AuditorPolicyArn"
+RESPOND_OUTPUT: Final = "RespondStateMachineArn"
 
 SCANNER_ALIAS: Final = "driftwarden-manual"
 """The Lambda alias through which a scanner takes only the name of a stack."""
 CHANGES_QUEUE_SUFFIX: Final = "-changes"
 """Follows the deployment's name in the name of the queue that exists only if `watch_events` is on."""
+RESPOND_MACHINE_SUFFIX: Final = "-respond"
+"""Follows the deployment's name in the name of the state machine that accepts, ignores and scans."""
 
 
 def is_own_stack(description: str, outputs: Collection[str]) -> bool:
