@@ -17,8 +17,6 @@ DECIDING_PACKAGES = (
 )  # fmt: skip
 DECIDING_MODULES = {
     "cli/commands/compare/run.py",
-    "cli/lookup/rule_draft.py",
-    "cli/lookup/rule_matching.py",
     "cloudtrail/attribution/author_finder.py",
     "findings/authors/recording.py",
     "findings/edit_keys.py",
@@ -44,11 +42,12 @@ DECIDING_MODULES = {
     "reports/preview.py",
     "reports/stack_commands.py",
     "request_approval/rejections.py",
+    "responses/rule_draft.py",
+    "responses/rule_matching.py",
 }
 HIDING_MODULES = {
     "cli/commands/explain/run.py",
     "cli/commands/keep/output.py",
-    "cli/lookup/rule_text.py",
     "findings/log/report_index.py",
     "findings/tracking/conversion.py",
     "findings/tracking/value_parts.py",
@@ -57,6 +56,7 @@ HIDING_MODULES = {
     "remediation/accept.py",
     "reports/formats/cdkd.py",
     "reports/text.py",
+    "responses/rule_text.py",
     "wording/description.py",
     "wording/display.py",
     "wording/field_lines.py",

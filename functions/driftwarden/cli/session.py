@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
 
 import click
 
@@ -26,20 +25,13 @@ from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.advice import DEFAULT_DEPLOYMENT
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.formatting.names import format_untrusted
-from driftwarden.core.stacks import SourceKind, StackRef
+from driftwarden.core.stacks import SourceKind, StackRef, StateLocation
 from driftwarden.read.quotas import RateLimiter
 from driftwarden.scan.sources import open_source
 from driftwarden.secrets.by_value.redact import Redactor
 from driftwarden.state.ownership.lookup import OwnershipOptions
 from driftwarden.state.ownership.storage import IndexStorage
 from driftwarden.state.source import StackSource
-
-
-class StateLocation(NamedTuple):
-    """Where cdkd stores the state of a stack."""
-
-    bucket: str
-    prefix: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.unmanaged import UNMANAGED_STACK
@@ -202,3 +202,10 @@ class StateOrigin:
     def location(self) -> str:
         """The stack ARN or the S3 URI."""
         return self.stack_arn or f"s3://{self.bucket}/{self.key}"
+
+
+class StateLocation(NamedTuple):
+    """Where cdkd stores the state of a stack."""
+
+    bucket: str
+    prefix: str

@@ -34,7 +34,7 @@ def run(account: Account, *arguments: str) -> str:
 
 @pytest.fixture(autouse=True)
 def no_rescan(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("driftwarden.cli.responses.proposal.rescan_stacks", lambda *_: [])
+    monkeypatch.setattr("driftwarden.responses.proposal.rescan_stacks", lambda *_: [])
 
 
 @pytest.mark.sampled(2)

@@ -45,7 +45,7 @@ def edited(account: Account) -> Account:
 
 @pytest.fixture
 def watched(edited: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch) -> Account:
-    monkeypatch.setattr("driftwarden.cli.responses.proposal.rescan_stacks", lambda *_: [])
+    monkeypatch.setattr("driftwarden.responses.proposal.rescan_stacks", lambda *_: [])
     run_scanner()
     return edited
 
@@ -143,7 +143,7 @@ def test_with_a_gate_a_revert_is_a_request(
 @pytest.fixture
 def one_request(account: Account, run_scanner: Scanner, monkeypatch: pytest.MonkeyPatch) -> Account:
     """Ann has changed a queue's timeout and retention with one request, and Bob its delay."""
-    monkeypatch.setattr("driftwarden.cli.responses.proposal.rescan_stacks", lambda *_: [])
+    monkeypatch.setattr("driftwarden.responses.proposal.rescan_stacks", lambda *_: [])
     account.deploy_queue({"MessageRetentionPeriod": 345600, "DelaySeconds": 0})
     values = {"VisibilityTimeout": "90", "MessageRetentionPeriod": "60", "DelaySeconds": "5"}
     account.sqs.set_queue_attributes(QueueUrl=account.url, Attributes=values)

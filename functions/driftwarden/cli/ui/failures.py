@@ -9,7 +9,6 @@ from driftwarden.aws.console import build_execution_url
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.cli.invocation import describe_error
 from driftwarden.cli.policies import advise_on_denial
-from driftwarden.cli.responses.accept import NothingAcceptedError
 from driftwarden.cli.ui.frame import PageMessage
 from driftwarden.core.errors import (
     CredentialsError,
@@ -22,6 +21,7 @@ from driftwarden.core.errors import (
     iter_causes,
 )
 from driftwarden.core.finding_ids import describe_unknown_id
+from driftwarden.responses.accept import NothingAcceptedError
 from driftwarden.secrets.by_value.redact import Redactor
 
 

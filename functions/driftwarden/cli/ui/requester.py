@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from werkzeug import Response
 
-from driftwarden.cli.ui.choices import complete_known_id, format_request_command, require_history
 from driftwarden.cli.ui.failures import UnknownFindingError
 from driftwarden.cli.ui.frame import PageMessage, Site
+from driftwarden.cli.ui.stored_edits import complete_known_id, format_request_command, require_history
 from driftwarden.core.finding_ids import find_stack
 from driftwarden.findings.storage.store import load_history
 from driftwarden.findings.tracking.old_values import forget_free_text

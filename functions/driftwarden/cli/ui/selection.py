@@ -12,11 +12,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
-from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.ui.choices import ResponseChoice, StoredEdit
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.pages.stacks import StackView
+from driftwarden.responses.choices import ResponseChoice, StoredEdit
+from driftwarden.responses.selection import SelectedFinding
 
 MAX_SELECTED_EDITS: Final = 20
 

@@ -12,9 +12,9 @@ from unittest.mock import Mock
 import pytest
 
 from driftwarden.cli.deployment_lookup import DeploymentLookup
-from driftwarden.cli.lookup import rescan
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.core.finding_ids import compute_finding_id
+from driftwarden.responses import rescan
 from driftwarden.scan.stack import scan_stacks
 from tests.support import clock
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys

@@ -11,18 +11,18 @@ from botocore.exceptions import ClientError
 
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.deployment_lookup import DeploymentLookup
-from driftwarden.cli.lookup import findings, rescan
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.selection import FindingSelector
+from driftwarden.cli.lookup.response_session import CallerSession
 from driftwarden.cli.options import DriftAction, ScannerDataOptions
 from driftwarden.cli.output.recorded import RecordedOutput
-from driftwarden.cli.responses.accept import propose_acceptance, propose_acceptance_withdrawal
-from driftwarden.cli.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
-from driftwarden.cli.responses.scan import scan_stack
-from driftwarden.cli.session import CommandSession, build_session
+from driftwarden.cli.session import build_session
 from driftwarden.core.errors import DriftwardenError, StateConflict, UsageError
 from driftwarden.core.finding_ids import compute_finding_id
 from driftwarden.findings.storage import store
+from driftwarden.responses import rescan
+from driftwarden.responses import stored as findings
+from driftwarden.responses.accept import propose_acceptance, propose_acceptance_withdrawal
+from driftwarden.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
+from driftwarden.responses.scan import scan_stack
 from driftwarden.secrets.by_value.redact import Redactor
 from tests.support.memory.acceptances import list_entries
 from tests.support.memory.watched_stack import WatchedCloudFormationStack, WatchedStack
@@ -36,7 +36,7 @@ class Shop:
     """A stack with a deployed scanner, and the ids of its two open findings."""
 
     stack: WatchedStack
-    session: CommandSession
+    session: CallerSession
     out: RecordedOutput
     scanner: Mock
     queue: str
@@ -83,7 +83,7 @@ def shop(monkeypatch: pytest.MonkeyPatch) -> Shop:
         scan_arguments=["--profile=prod"],
     )
     queue, tag = (compute_finding_id(stack.id, *stack.locate(name)) for name in ("Queue", "Cost"))
-    return Shop(stack, session, out, scanner, queue, tag)
+    return Shop(stack, CallerSession(session), out, scanner, queue, tag)
 
 
 def test_acceptance_stores_the_previewed_value_and_a_later_one_stays_open(shop: Shop) -> None:
@@ -167,15 +167,15 @@ def test_invalid_reason_or_expiry_is_refused(reason: str, expires: str, message:
 def test_ids_of_one_stack_load_its_history_once(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     load = Mock(wraps=store.locate_history)
     monkeypatch.setattr(store, "locate_history", load)
-    targets = FindingSelector(shop.session).locate([shop.queue, shop.tag])
+    targets = shop.session.create_selector().locate([shop.queue, shop.tag])
     assert ([target.stored.id for target in targets], load.call_count) == ([shop.queue, shop.tag], 1)
 
 
 def test_stored_findings_include_ended_ones_and_omit_unknown_ids(shop: Shop) -> None:
     shop.stack.live["Queue"] = shop.stack.template["Queue"]
     shop.stack.scan()
-    bucket = require_reports_bucket(shop.session)
-    stored = findings.load_stored_stack(shop.session, bucket, shop.stack.id)
+    bucket = shop.session.open_reports()
+    stored = findings.load_stored_stack(shop.out, bucket, shop.stack.id)
     found = findings.select_findings(bucket, stored, [shop.queue, "x", shop.tag]).values()
     assert [item.id for item in found] == [shop.queue, shop.tag]
 

@@ -12,7 +12,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import driftwarden
-from driftwarden.cli.lookup.rule_text import format_ignore_rule
 from driftwarden.core.difference import Difference
 from driftwarden.core.errors import ConfigurationError
 from driftwarden.core.findings import Finding, Kind, StackReport
@@ -20,6 +19,7 @@ from driftwarden.core.model import ABSENT
 from driftwarden.core.redacted import RedactedPath, mark_redacted
 from driftwarden.core.rules.rule_file import parse_rules
 from driftwarden.core.severity import Severity, SeverityLevel
+from driftwarden.responses.rule_text import format_ignore_rule
 from driftwarden.scan.evaluate.rule_checks import list_rule_ids, rate_rule
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from tests.support.paths import ROOT

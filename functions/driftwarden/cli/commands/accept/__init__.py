@@ -9,7 +9,6 @@ import click
 from driftwarden.cli.help import DocumentedCommand
 from driftwarden.cli.options import (
     ResponseOptions,
-    check_acceptance_reason,
     pass_options,
     region_filter_option,
     response_options,
@@ -18,6 +17,7 @@ from driftwarden.cli.options import (
 )
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
+from driftwarden.responses.fields import check_acceptance_reason
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -7,15 +7,9 @@ from collections.abc import Iterator, Sequence
 from driftwarden.cli.commands.accept import AcceptOptions
 from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
 from driftwarden.cli.invocation import get_invocation
-from driftwarden.cli.lookup.rule_draft import LOCAL_RULE_NOTE
+from driftwarden.cli.lookup.response_session import CallerSession
 from driftwarden.cli.lookup.rule_file import print_diff
-from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.cli.options import DriftAction
-from driftwarden.cli.responses.accept import (
-    AcceptanceProposal,
-    propose_acceptance,
-    propose_acceptance_withdrawal,
-)
 from driftwarden.cli.session import CommandSession, create_session
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.formatting.lines import StyledLine
@@ -23,6 +17,13 @@ from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
 from driftwarden.reports.text import format_entry
+from driftwarden.responses.accept import (
+    AcceptanceProposal,
+    propose_acceptance,
+    propose_acceptance_withdrawal,
+)
+from driftwarden.responses.rule_draft import LOCAL_RULE_NOTE
+from driftwarden.responses.selection import SelectedFinding
 from driftwarden.wording.description import describe_edits
 
 
@@ -50,7 +51,9 @@ def run_accept(options: AcceptOptions) -> int:
 
 
 def _accept(session: CommandSession, options: AcceptOptions) -> int:
-    proposal = propose_acceptance(session, options.names, reason=options.reason, expires=options.expires)
+    proposal = propose_acceptance(
+        CallerSession(session), options.names, reason=options.reason, expires=options.expires
+    )
     total = len(proposal.findings) + len(proposal.refusals)
     if not total:
         session.out.print_line("There is no open finding to accept.")
@@ -67,7 +70,7 @@ def _accept(session: CommandSession, options: AcceptOptions) -> int:
 
 
 def _withdraw(session: CommandSession, options: AcceptOptions) -> int:
-    proposal = propose_acceptance_withdrawal(session, options.names)
+    proposal = propose_acceptance_withdrawal(CallerSession(session), options.names)
     print_diff(session, proposal.diff)
     for stack, _, logical_id, entry in proposal.acceptances:
         session.out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")

@@ -11,11 +11,8 @@ from typing import Final
 from driftwarden.cli.commands.rules import LocalFileOptions
 from driftwarden.cli.exit_codes import SUCCESS
 from driftwarden.cli.lookup.rule_file import (
-    diff_rule_files,
-    get_rule_file_body,
     open_rule_file,
     print_diff,
-    save_rule_file,
 )
 from driftwarden.cli.options import ControlOptions, list_scan_arguments
 from driftwarden.cli.session import CommandSession, create_session
@@ -28,6 +25,7 @@ from driftwarden.core.rules.rule_file import RuleFile, parse_rule_file
 from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import read_text
 from driftwarden.deployment.lookup import StackScanTarget
+from driftwarden.responses.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
 from driftwarden.scan.evaluate.rule_checks import find_rule_problem, find_stack_problem
 from driftwarden.state.bucket import FetchedObject
 from driftwarden.status.loader import load_status
@@ -111,7 +109,7 @@ def store_rules(options: LocalFileOptions) -> int:
 
     for warning in (*_check_listed_stacks(session, parsed), *_check_overrides(session, parsed)):
         session.out.warn(warning)
-    save_rule_file(session, control, body.decode(), stored)
+    save_rule_file(session.out, session.clients.caller_arn, control, body.decode(), stored)
     if parsed.exclusions:
         session.out.print_note(
             "Exclusions apply from each fleet's next scan. `driftwarden scan` starts that scan now."

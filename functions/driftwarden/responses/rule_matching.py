@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from driftwarden.cli.lookup.selection import SelectedFinding
 from driftwarden.core.formatting.paths import matches_path
 from driftwarden.core.model import ABSENT
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_matches
 from driftwarden.properties.rules.elements import get_property, has_ordered_elements
+from driftwarden.responses.selection import SelectedFinding
 from driftwarden.scan.evaluate.rule_conditions import meets_conditions
 from driftwarden.secrets.output.findings import strip_fingerprints
 

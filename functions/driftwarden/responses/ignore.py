@@ -9,38 +9,6 @@ from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import partial
 
-from driftwarden.cli.lookup.findings import StoredFinding
-from driftwarden.cli.lookup.rule_draft import (
-    LOCAL_RULE_NOTE,
-    RuleFileDraft,
-    could_be_credential,
-    format_credential_caution,
-    open_local_rules,
-    open_stack_control,
-    open_stored_rules,
-)
-from driftwarden.cli.lookup.rule_matching import is_written_by
-from driftwarden.cli.lookup.rule_text import (
-    format_author_rule,
-    format_creator_rule,
-    format_ignore_rule,
-    limit_rule,
-)
-from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
-from driftwarden.cli.options import require_rule_reason
-from driftwarden.cli.responses.matches import find_matches, locate_rules
-from driftwarden.cli.responses.proposal import (
-    Proposal,
-    ProposalResult,
-    advise_on_unknown_outcome,
-    confirm_hidden,
-    format_rule_diff,
-    list_entries,
-    parse_optional_expiry,
-    rescan_findings,
-)
-from driftwarden.cli.responses.review import NotAcceptableError, review_finding
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import REPLACE_LEAKED_KEY, UNREAD_VALUES, format_cli_command
 from driftwarden.core.errors import UsageError
 from driftwarden.core.finding_ids import require_full_id
@@ -53,6 +21,37 @@ from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.registry import get_declaration
+from driftwarden.responses.fields import require_rule_reason
+from driftwarden.responses.matches import find_matches, locate_rules
+from driftwarden.responses.proposal import (
+    Proposal,
+    ProposalResult,
+    advise_on_unknown_outcome,
+    confirm_hidden,
+    format_rule_diff,
+    list_entries,
+    parse_optional_expiry,
+    rescan_findings,
+)
+from driftwarden.responses.review import NotAcceptableError, review_finding
+from driftwarden.responses.rule_draft import (
+    LOCAL_RULE_NOTE,
+    RuleFileDraft,
+    could_be_credential,
+    format_credential_caution,
+    open_local_rules,
+    open_stored_rules,
+)
+from driftwarden.responses.rule_matching import is_written_by
+from driftwarden.responses.rule_text import (
+    format_author_rule,
+    format_creator_rule,
+    format_ignore_rule,
+    limit_rule,
+)
+from driftwarden.responses.selection import SelectedFinding
+from driftwarden.responses.session import ResponseSession
+from driftwarden.responses.stored import StoredFinding
 from driftwarden.wording.description import Entry
 
 
@@ -120,7 +119,7 @@ class RuleProposal(Proposal):
     is_from_reports: bool
 
 
-def propose_rules(session: CommandSession, ids: Sequence[str], request: RuleRequest) -> RuleProposal:
+def propose_rules(session: ResponseSession, ids: Sequence[str], request: RuleRequest) -> RuleProposal:
     """Propose an ignore rule for each finding.
 
     Raises:
@@ -132,13 +131,13 @@ def propose_rules(session: CommandSession, ids: Sequence[str], request: RuleRequ
     return _propose(session, ids, partial(_add_rules, session, request), is_withdrawal=False)
 
 
-def propose_rule_withdrawal(session: CommandSession, ids: Sequence[str]) -> RuleProposal:
+def propose_rule_withdrawal(session: ResponseSession, ids: Sequence[str]) -> RuleProposal:
     """Propose to remove the rules that hide findings. Raises UsageError if one of them has none."""
     return _propose(session, ids, _remove_rules, is_withdrawal=True)
 
 
 def _propose(
-    session: CommandSession,
+    session: ResponseSession,
     ids: Sequence[str],
     edit: Callable[[RuleFileDraft, Sequence[SelectedFinding]], RuleFileChange],
     *,
@@ -146,7 +145,7 @@ def _propose(
 ) -> RuleProposal:
     for finding_id in ids:
         require_full_id(finding_id)
-    selector = FindingSelector(session)
+    selector = session.create_selector()
     targets = selector.locate(ids)
     by_file = group_by(targets, lambda target: locate_rules(session, target.stored))
     drafts = {key: _open_rule_file(session, group[0].stored) for key, group in by_file.items()}
@@ -187,14 +186,14 @@ def _propose(
     )
 
 
-def _open_rule_file(session: CommandSession, stored: StoredFinding) -> RuleFileDraft:
+def _open_rule_file(session: ResponseSession, stored: StoredFinding) -> RuleFileDraft:
     if session.ignore_file:
         return open_local_rules(session, session.ignore_file)
-    return open_stored_rules(session, open_stack_control(session, stored))
+    return open_stored_rules(session, session.open_control(stored))
 
 
 def _add_rules(
-    session: CommandSession, request: RuleRequest, draft: RuleFileDraft, findings: Sequence[SelectedFinding]
+    session: ResponseSession, request: RuleRequest, draft: RuleFileDraft, findings: Sequence[SelectedFinding]
 ) -> RuleFileChange:
     change = RuleFileChange(draft)
     for item in findings:
@@ -218,7 +217,7 @@ def _add_rules(
     return change
 
 
-def _build_masked_error(session: CommandSession, item: SelectedFinding, finding: Finding) -> UsageError:
+def _build_masked_error(session: ResponseSession, item: SelectedFinding, finding: Finding) -> UsageError:
     """Explain why no rule is stored for a masked value, and offer only the alternatives that work."""
     problem = (
         f"No rule was added, because the value of {item.location} is masked. A rule could not tell it from a "
@@ -281,7 +280,7 @@ def _format_question(drafts: Iterable[RuleFileDraft]) -> str:
     return ""
 
 
-def _list_warnings(session: CommandSession, changes: Iterable[RuleFileChange]) -> list[str]:
+def _list_warnings(session: ResponseSession, changes: Iterable[RuleFileChange]) -> list[str]:
     texts = []
     for change in changes:
         texts += [*change.warnings, *change.notes, *change.cautions, *change.other_files]
@@ -289,7 +288,7 @@ def _list_warnings(session: CommandSession, changes: Iterable[RuleFileChange]) -
 
 
 def _iter_cautions(
-    session: CommandSession, rule: IgnoreRule, item: SelectedFinding, finding: Finding
+    session: ResponseSession, rule: IgnoreRule, item: SelectedFinding, finding: Finding
 ) -> Iterator[str]:
     if finding.is_masked:
         yield (
@@ -301,7 +300,7 @@ def _iter_cautions(
 
 
 def _update_status(
-    session: CommandSession,
+    session: ResponseSession,
     findings: Sequence[SelectedFinding],
     changes: Sequence[RuleFileChange],
     *,
@@ -322,7 +321,7 @@ def _update_status(
 
 
 def _format_rule(
-    session: CommandSession,
+    session: ResponseSession,
     request: RuleRequest,
     target: SelectedFinding,
     finding: Finding,
@@ -332,7 +331,7 @@ def _format_rule(
     reason = session.redactor.sanitize_text(request.reason)
     limit = request.max_severity or SeverityLevel.CRITICAL
     if not (request.by or limit.is_at_least(finding.severity.level)):
-        explain = format_cli_command(session.deployment.name, "explain", finding.id)
+        explain = format_cli_command(session.deployment_name, "explain", finding.id)
         raise UsageError(
             f"The finding is now {finding.severity.level}, not {limit}, so the rule would not suppress it "
             f"and was not added. See why with `{explain}`."

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
-from driftwarden.cli.lookup.rescan import run_scanner
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.errors import DriftwardenError, UnknownOutcomeError, iter_causes
 from driftwarden.core.stacks import StackId
 from driftwarden.deployment.watched import WatchedStacks
+from driftwarden.responses.rescan import run_scanner
+from driftwarden.responses.session import ResponseSession
 
 
-def scan_stack(session: CommandSession, stack: StackId) -> str:
+def scan_stack(session: ResponseSession, stack: StackId) -> str:
     """Run a stack's scanner and wait for it. That of a listed stack also scans its nested stacks.
 
     Returns:
@@ -20,7 +20,7 @@ def scan_stack(session: CommandSession, stack: StackId) -> str:
         UnknownOutcomeError: The scanner's response did not arrive.
         DriftwardenError: The deployment was not found, or AWS denied a request or refused the credentials.
     """
-    deployment = session.deployment.find()
+    deployment = session.find_deployment()
     try:
         reason = run_scanner(deployment, WatchedStacks(deployment.reports, deployment), stack)
     except UnknownOutcomeError:

@@ -5,24 +5,24 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain
 
-from driftwarden.cli.lookup.findings import StoredFinding
-from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
-from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding
-from driftwarden.cli.session import CommandSession, StateLocation
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.rules.ignore_rules import IgnoreRule
-from driftwarden.core.stacks import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind, StackId, StateLocation
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
+from driftwarden.responses.rule_matching import hides_finding, matches_location
+from driftwarden.responses.selection import FindingSelector, SelectedFinding
+from driftwarden.responses.session import ResponseSession
+from driftwarden.responses.stored import StoredFinding
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.latest import load_reports_at
 from driftwarden.storage.s3 import ReportBucket
 
 
 def find_matches(
-    session: CommandSession, selector: FindingSelector, rules: Sequence[IgnoreRule], *, is_ignored: bool
+    session: ResponseSession, selector: FindingSelector, rules: Sequence[IgnoreRule], *, is_ignored: bool
 ) -> list[SelectedFinding]:
     """Return the open or the ignored findings that the rules match, whichever rule file their stacks use."""
     matches = []
@@ -41,7 +41,7 @@ def find_matches(
 
 
 def _search_histories(
-    session: CommandSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], *, is_ignored: bool
+    session: ResponseSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], *, is_ignored: bool
 ) -> list[SelectedFinding]:
     """A report is loaded only if a rule matches a finding's location."""
 
@@ -69,14 +69,14 @@ def _search_histories(
     return list(chain.from_iterable(map_concurrently(search, stacks)))
 
 
-def locate_rules(session: CommandSession, stored: StoredFinding) -> StateLocation | SourceKind | None:
+def locate_rules(session: ResponseSession, stored: StoredFinding) -> StateLocation | SourceKind | None:
     """Return a key that is equal for stacks that use the same rule file."""
     if session.ignore_file:
         return None
     return stored.state_location or stored.stack.source
 
 
-def _load_history_or_warn(session: CommandSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
+def _load_history_or_warn(session: ResponseSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
     """Return the finding history of a stack. One that is unreadable counts as empty, with a warning."""
     stored = load_history(bucket, stack)
     if stored.error:

@@ -7,9 +7,6 @@ from __future__ import annotations
 
 import shlex
 
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import UNREAD_VALUES, format_cli_command
 from driftwarden.core.findings import Finding, Suppression, SuppressionKind
 from driftwarden.core.formatting.timestamps import format_time
@@ -19,7 +16,8 @@ from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.sealing import unseal_evidence
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.remediation.accept import AcceptedValue, find_refusal
-from driftwarden.storage.value_key import load_value_key
+from driftwarden.responses.selection import SelectedFinding
+from driftwarden.responses.session import ReviewSession
 from driftwarden.wording.description import describe_suppression
 
 
@@ -27,7 +25,7 @@ class NotAcceptableError(Exception):
     """A finding cannot be accepted. The message says why, without final punctuation."""
 
 
-def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedValue:
+def review_finding(session: ReviewSession, item: SelectedFinding) -> AcceptedValue:
     """Return what the finding's acceptance records. Raises NotAcceptableError."""
     finding = item.finding
     if finding is None and not item.path:
@@ -57,7 +55,7 @@ def review_finding(session: CommandSession, item: SelectedFinding) -> AcceptedVa
     return value
 
 
-def _explain_suppression(session: CommandSession, finding_id: str, suppression: Suppression) -> str:
+def _explain_suppression(session: ReviewSession, finding_id: str, suppression: Suppression) -> str:
     text = f"it is already suppressed ({describe_suppression(suppression)})"
     if not suppression.is_exception:
         return text
@@ -75,11 +73,11 @@ def _check_rule_can_pin(item: SelectedFinding, finding: Finding) -> None:
         )
 
 
-def _read_reported_value(session: CommandSession, item: SelectedFinding, finding: Finding) -> AcceptedValue:
+def _read_reported_value(session: ReviewSession, item: SelectedFinding, finding: Finding) -> AcceptedValue:
     """Combine the value in the last report with the hashes in the finding history."""
     tracked = item.stored.tracked
     if tracked:
-        tracked = unseal_evidence(tracked, lambda: load_value_key(require_reports_bucket(session)))
+        tracked = unseal_evidence(tracked, session.load_key)
         if tracked.evidence.sealed:
             raise NotAcceptableError(f"its resource's hidden values could not be read. {UNREAD_VALUES}")
     report = item.stored.report
@@ -112,8 +110,8 @@ def _has_unsent_change(history: FindingHistory | None, tracked: TrackedFinding) 
     return sent.revision < revisions.number or bool(revisions.pending_since)
 
 
-def _build_outdated_report_error(session: CommandSession, item: SelectedFinding) -> NotAcceptableError:
-    command = format_cli_command(session.deployment.name, "scan", item.stack.name)
+def _build_outdated_report_error(session: ReviewSession, item: SelectedFinding) -> NotAcceptableError:
+    command = format_cli_command(session.deployment_name, "scan", item.stack.name)
     return NotAcceptableError(
         f"the last scan report lacks the data that `accept` needs. Run `{command}` first"
     )

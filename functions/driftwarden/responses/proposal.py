@@ -6,11 +6,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from driftwarden.cli.lookup.rescan import rescan_stacks
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.options import normalize_expiry
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command, format_stack_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError, StateWriteUnconfirmed, UsageError
@@ -19,6 +14,10 @@ from driftwarden.core.stacks import StackId
 from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_valid_history
+from driftwarden.responses.fields import normalize_expiry
+from driftwarden.responses.rescan import rescan_stacks
+from driftwarden.responses.selection import SelectedFinding
+from driftwarden.responses.session import ResponseSession
 from driftwarden.wording.description import Entry, describe_edits
 
 
@@ -82,7 +81,7 @@ def list_entries(findings: Iterable[SelectedFinding]) -> list[tuple[StackId, Ent
     return entries
 
 
-def format_rule_diff(session: CommandSession, diff: Iterable[str]) -> list[str]:
+def format_rule_diff(session: ResponseSession, diff: Iterable[str]) -> list[str]:
     """Redact a unified diff, and separate its hunks by an ellipsis instead of their headers."""
     lines = []
     for line in diff:
@@ -94,12 +93,12 @@ def format_rule_diff(session: CommandSession, diff: Iterable[str]) -> list[str]:
 
 
 @contextmanager
-def advise_on_unknown_outcome(session: CommandSession, stack: StackId) -> Iterator[None]:
+def advise_on_unknown_outcome(session: ResponseSession, stack: StackId) -> Iterator[None]:
     """If S3 does not confirm a write in the block, add to the error how to find out whether it was stored."""
     try:
         yield
     except StateWriteUnconfirmed as error:
-        command = format_stack_command(session.deployment.name, "scan", stack)
+        command = format_stack_command(session.deployment_name, "scan", stack)
         advice = f"To find out, scan the stack and check whether the finding is open: `{command}`"
         raise StateWriteUnconfirmed(*error.lines, advice) from error
 
@@ -116,13 +115,13 @@ def describe_closed(history: FindingHistory, findings: Iterable[SelectedFinding]
 
 
 def rescan_findings(
-    session: CommandSession, stacks: Collection[StackId], findings: Sequence[SelectedFinding]
+    session: ResponseSession, stacks: Collection[StackId], findings: Sequence[SelectedFinding]
 ) -> ProposalResult:
     """Run the scanners of the stacks, and return which findings are then open. A failure only warns."""
 
     def load(stack: StackId) -> FindingHistory | PublishError:
         try:
-            return load_valid_history(require_reports_bucket(session), stack)
+            return load_valid_history(session.open_reports(), stack)
         except PublishError as error:
             return error
 
@@ -151,11 +150,11 @@ def rescan_findings(
     return ProposalResult(still_open=still_open, is_rescanned=not unknown, closed=closed)
 
 
-def confirm_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> ProposalResult:
+def confirm_hidden(session: ResponseSession, findings: Sequence[SelectedFinding]) -> ProposalResult:
     """Run the scanners of findings that were just accepted or ignored, and warn of each that stays open."""
     result = rescan_findings(session, {item.stack for item in findings}, findings)
     for item in result.still_open:
-        command = format_cli_command(session.deployment.name, "explain", item.id)
+        command = format_cli_command(session.deployment_name, "explain", item.id)
         session.out.warn(
             f"{item.location} is still open after a new scan. `{command}` shows its current value."
         )

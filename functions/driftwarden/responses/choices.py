@@ -9,27 +9,14 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
-from driftwarden.cli.lookup.findings import (
-    StoredFinding,
-    load_revert_group,
-    load_stored_stack,
-    select_findings,
-)
-from driftwarden.cli.lookup.selection import SelectedFinding
-from driftwarden.cli.responses.review import NotAcceptableError, review_finding
-from driftwarden.cli.session import CommandSession
-from driftwarden.cli.ui.failures import UnknownFindingError
-from driftwarden.core.errors import PublishError
-from driftwarden.core.finding_ids import complete_id
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.managed_stacks import find_managing_tool
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.core.stacks import SourceKind, StackId
+from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import FindingState
-from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.model.value_hashes import has_redacted_value
 from driftwarden.findings.revert_groups import RevertGroup, may_be_release
 from driftwarden.pages.stacks import StackView
@@ -38,8 +25,14 @@ from driftwarden.reports.offers import may_replace_containment, select_offer
 from driftwarden.reports.stack_commands import (
     Offer,
     StackCommands,
-    format_revert_request,
     iter_rejection_steps,
+)
+from driftwarden.responses.review import NotAcceptableError, review_finding
+from driftwarden.responses.selection import SelectedFinding
+from driftwarden.responses.session import ReviewSession
+from driftwarden.responses.stored import (
+    StoredFinding,
+    load_revert_group,
 )
 from driftwarden.severity.reverts.revert_concerns import is_likely_containment, may_be_containment
 from driftwarden.storage.s3 import ReportBucket
@@ -92,7 +85,7 @@ class StoredEdit:
         named: Those of its `items` that the URL names. A response includes them, and `leading` is the first.
     """
 
-    session: CommandSession
+    session: ReviewSession
     stack: StackView
     entry: Entry
     items: Sequence[SelectedFinding]
@@ -204,7 +197,7 @@ class StoredEdit:
         if report is None:
             return StackCommands(self.stack.row.ref)
         commands = StackCommands.from_scan_report(report)
-        if profile := self.session.options.profile:
+        if profile := self.session.profile:
             return replace(commands, options=(*commands.options, f"--profile={profile}"))
         return commands
 
@@ -330,7 +323,7 @@ class StoredEdit:
     def _explain_other_account(self, command: str) -> list[NextStep]:
         """The acceptances and rules of a cdkd stack are in the state bucket of its own account."""
         row = self.stack.row
-        if row.source is not SourceKind.CDKD or row.account == self.session.clients.account_id:
+        if row.source is not SourceKind.CDKD or row.account == self.session.account:
             return []
         text = (
             f"This stack's acceptances and ignore rules are stored in account {row.account}. With a role "
@@ -345,26 +338,11 @@ class StoredEdit:
         return Option(finding.id, path, is_optional=True, warning=warning)
 
 
-def load_edits(
-    session: CommandSession, bucket: ReportBucket, stack: StackView, finding_ids: Sequence[str]
+def build_edits(
+    session: ReviewSession, stack: StackView, findings: Iterable[StoredFinding], named: Sequence[str]
 ) -> list[StoredEdit]:
-    """Return the edits of some findings of a stack, each once. The history and each report are read once.
-
-    Raises:
-        UnknownFindingError: The history lacks one of the findings.
-        UsageError: An id is cut off, and several findings start with it.
-        PublishError: S3 failed, or the history cannot be read.
-    """
-    stored = load_stored_stack(session, bucket, stack.row.stack_id)
-    known = require_history(stored.stack, stored.history).findings_by_id
-    # The page of a cut id has the complete one in its fingerprint.
-    named = list(dict.fromkeys(complete_known_id(text, known) for text in finding_ids))
-    ids = []
-    for finding_id in named:
-        if listed := stack.edits_by_id.get(finding_id):
-            ids += [row.id for row in listed.findings]
-        ids.append(finding_id)
-    selected = map(_drop_outdated_report, select_findings(bucket, stored, ids).values())
+    """Group the findings of a stack into edits, and return those that have one of the `named` ids."""
+    selected = map(_drop_outdated_report, findings)
     items = {item.id: item for item in map(SelectedFinding.from_history, selected)}
 
     edits = []
@@ -373,31 +351,6 @@ def load_edits(
         if own_named := [own[finding_id] for finding_id in named if finding_id in own]:
             edits.append(StoredEdit(session, stack, entry, list(own.values()), own_named))
     return edits
-
-
-def format_request_command(session: CommandSession, ids: Sequence[str]) -> str:
-    """Return the command that asks the gate to revert findings."""
-    if profile := session.options.profile:
-        return format_revert_request(session.deployment.name, *ids, f"--profile={profile}")
-    return format_revert_request(session.deployment.name, *ids)
-
-
-def require_history(stack: StackId, history: FindingHistory | None) -> FindingHistory:
-    """Raise PublishError for a corrupt or denied history. It loads as empty, as if all edits had ended."""
-    if history and history.updated_at:
-        return history
-    raise PublishError(
-        f"The record of the findings of {stack.description} is missing or cannot be read, so this edit may "
-        "still be open. Check that you may read the reports bucket, or scan the stack."
-    )
-
-
-def complete_known_id(text: str, known: Iterable[str]) -> str:
-    """Return the id that starts with a text. Raises UnknownFindingError, or UsageError if several do."""
-    matches = [finding_id for finding_id in known if finding_id.startswith(text)]
-    if not matches:
-        raise UnknownFindingError(text)
-    return complete_id(text, matches)
 
 
 def _drop_outdated_report(stored: StoredFinding) -> StoredFinding:

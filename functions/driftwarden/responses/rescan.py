@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from itertools import chain
 from typing import Final
 
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_stack_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import DeploymentNotFound, DriftwardenError, StackNotWatched
@@ -15,14 +14,15 @@ from driftwarden.core.stacks import StackId
 from driftwarden.deployment.lookup import Deployment
 from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.deployment.watched import WatchedStacks
+from driftwarden.responses.session import ResponseSession
 
 _MAX_CONCURRENT_SCANS: Final = 8
 
 
-def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[StackId]:
+def rescan_stacks(session: ResponseSession, stacks: Iterable[StackId]) -> list[StackId]:
     """Run the scanners of the stacks that have one, and return the scanned stacks. A failure only warns."""
     try:
-        deployment = session.deployment.find()
+        deployment = session.find_deployment()
     except DeploymentNotFound:
         return []
     except DriftwardenError as error:
@@ -41,7 +41,7 @@ def rescan_stacks(session: CommandSession, stacks: Iterable[StackId]) -> list[St
         except DriftwardenError as error:
             problem = str(error)
         if problem:
-            command = format_stack_command(session.deployment.name, "scan", stack)
+            command = format_stack_command(session.deployment_name, "scan", stack)
             session.out.warn(
                 "a new scan could not be confirmed, so `status` may show your change only after the next "
                 f"scan, or after `{command}`. {problem}"

@@ -10,31 +10,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final, NamedTuple
 
-from driftwarden.cli.lookup.rule_draft import (
-    RuleFileDraft,
-    could_be_credential,
-    format_credential_caution,
-    open_local_rules,
-    open_stack_control,
-)
-from driftwarden.cli.lookup.rule_text import format_ignore_rule
-from driftwarden.cli.lookup.scanner_data import require_reports_bucket
-from driftwarden.cli.lookup.selection import FindingSelector, SelectedFinding, Target
-from driftwarden.cli.options import check_acceptance_reason
-from driftwarden.cli.responses.matches import locate_rules
-from driftwarden.cli.responses.proposal import (
-    Proposal,
-    ProposalResult,
-    advise_on_unknown_outcome,
-    confirm_hidden,
-    describe_closed,
-    format_rule_diff,
-    list_entries,
-    parse_optional_expiry,
-    rescan_findings,
-)
-from driftwarden.cli.responses.review import NotAcceptableError, review_finding
-from driftwarden.cli.session import CommandSession
 from driftwarden.core.advice import format_cli_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import StateError, UsageError
@@ -48,6 +23,29 @@ from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_history
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.remediation.temporary_statements import refuse_prolonging
+from driftwarden.responses.fields import check_acceptance_reason
+from driftwarden.responses.matches import locate_rules
+from driftwarden.responses.proposal import (
+    Proposal,
+    ProposalResult,
+    advise_on_unknown_outcome,
+    confirm_hidden,
+    describe_closed,
+    format_rule_diff,
+    list_entries,
+    parse_optional_expiry,
+    rescan_findings,
+)
+from driftwarden.responses.review import NotAcceptableError, review_finding
+from driftwarden.responses.rule_draft import (
+    RuleFileDraft,
+    could_be_credential,
+    format_credential_caution,
+    open_local_rules,
+)
+from driftwarden.responses.rule_text import format_ignore_rule
+from driftwarden.responses.selection import FindingSelector, SelectedFinding, Target
+from driftwarden.responses.session import ResponseSession
 from driftwarden.scan.evaluate.skipped_ids import SkippedId
 from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry, ResourceEntries, list_replaced
 from driftwarden.state.control import ControlStore
@@ -111,12 +109,12 @@ class WithdrawalProposal(Proposal):
 
 
 def propose_acceptance(
-    session: CommandSession, ids: Sequence[str], *, reason: str, expires: str = ""
+    session: ResponseSession, ids: Sequence[str], *, reason: str, expires: str = ""
 ) -> AcceptanceProposal:
     """Propose to accept the values of findings.
 
     Args:
-        session: Its action must be `ACCEPT`, unless it has a local rule file.
+        session: Who accepts, and where that is stored.
         ids: Complete finding ids. A stack's name or a pattern selects all its open findings.
         reason: Why the values are correct.
         expires: The last day (UTC) as YYYY-MM-DD, or "".
@@ -126,7 +124,7 @@ def propose_acceptance(
     """
     check_acceptance_reason(reason, is_rule=bool(session.ignore_file))
     expires = parse_optional_expiry(expires)
-    selector = FindingSelector(session)
+    selector = session.create_selector()
     targets = selector.locate(ids)
     store = _open_store(session, selector, targets)
     selected = _skip_hidden(session, selector.load(targets, allows_ended=False))
@@ -146,28 +144,28 @@ def propose_acceptance(
     return store.propose_acceptance(preview, reviewed, session.redactor.sanitize_text(reason), expires)
 
 
-def propose_acceptance_withdrawal(session: CommandSession, ids: Sequence[str]) -> WithdrawalProposal:
+def propose_acceptance_withdrawal(session: ResponseSession, ids: Sequence[str]) -> WithdrawalProposal:
     """Propose to withdraw the acceptances of findings. Raises UsageError if one of them has none."""
     for finding_id in ids:
         require_full_id(finding_id)
-    selector = FindingSelector(session)
+    selector = session.create_selector()
     targets = selector.locate(ids)
     return _open_store(session, selector, targets).propose_withdrawal(targets)
 
 
 def _open_store(
-    session: CommandSession, selector: FindingSelector, targets: Sequence[Target]
+    session: ResponseSession, selector: FindingSelector, targets: Sequence[Target]
 ) -> _LocalStore | _BucketStore:
     if session.ignore_file:
         return _LocalStore(session, open_local_rules(session, session.ignore_file), selector)
     controls: dict[StackId, ControlStore] = {}
     stacks = (target.stored for target in targets)
     for group in group_by(stacks, lambda item: (item.stack.account, locate_rules(session, item))).values():
-        controls |= dict.fromkeys((item.stack for item in group), open_stack_control(session, group[0]))
+        controls |= dict.fromkeys((item.stack for item in group), session.open_control(group[0]))
     return _BucketStore(session, controls)
 
 
-def _skip_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -> Sequence[SelectedFinding]:
+def _skip_hidden(session: ResponseSession, findings: Sequence[SelectedFinding]) -> Sequence[SelectedFinding]:
     """Leave out the findings that are already accepted or ignored, unless that leaves none."""
     skipped = {
         item.id: SkippedId.from_suppression(item.id, item.location, item.suppression)
@@ -183,7 +181,7 @@ def _skip_hidden(session: CommandSession, findings: Sequence[SelectedFinding]) -
 
 
 def _review_findings(
-    session: CommandSession, findings: Sequence[SelectedFinding]
+    session: ResponseSession, findings: Sequence[SelectedFinding]
 ) -> tuple[list[_Reviewed], list[str]]:
     """Return the acceptable findings, and why each other one is not. Raises UsageError for a named one."""
     reviewed = []
@@ -229,7 +227,7 @@ def _format_request(count: int, expires: str) -> str:
 class _LocalStore:
     """Keeps acceptances as rules in the file of `--ignore-file`."""
 
-    session: CommandSession
+    session: ResponseSession
     draft: RuleFileDraft
     selector: FindingSelector
 
@@ -284,7 +282,7 @@ class _LocalStore:
 class _BucketStore:
     """Keeps acceptances where each stack's scanner reads them."""
 
-    session: CommandSession
+    session: ResponseSession
     controls: Mapping[StackId, ControlStore]
 
     def propose_acceptance(
@@ -323,7 +321,7 @@ class _BucketStore:
     ) -> ProposalResult:
         session = self.session
         self._refuse_closed([entry.item for entry in reviewed if entry.item.stored.tracked])
-        caller = session.clients.caller_arn
+        caller = session.author
         groups = group_by(reviewed, lambda entry: entry.item.stack)
         earlier: dict[StackId, ResourceEntries] = {}
 
@@ -364,7 +362,7 @@ class _BucketStore:
             note = "You will still be alerted if this resource gets a new critical value."
         session.out.print_line(f"✓ Accepted. {note}")
         finding_id = stored[0].id if len(stored) == 1 else "ID"
-        command = format_cli_command(session.deployment.name, "accept", finding_id, "--withdraw")
+        command = format_cli_command(session.deployment_name, "accept", finding_id, "--withdraw")
         session.out.print_line(f"To withdraw it: {command}")
         result = confirm_hidden(session, stored)
         unneeded = [entry for entry in reviewed if entry.item.id in result.closed]
@@ -379,9 +377,7 @@ class _BucketStore:
         """Raise NothingAcceptedError if a scan has closed one of the findings since the preview."""
         closed: dict[str, str] = {}
         groups = group_by(findings, lambda item: item.stack)
-        loaded = map_concurrently(
-            lambda stack: load_history(require_reports_bucket(self.session), stack), groups
-        )
+        loaded = map_concurrently(lambda stack: load_history(self.session.open_reports(), stack), groups)
         for group, history in zip(groups.values(), loaded, strict=True):
             closed |= describe_closed(history.content, group)
         if closed:
@@ -405,7 +401,7 @@ class _BucketStore:
                 )
             except StateError as error:
                 ids = [item.id for item, _ in group]
-                command = format_cli_command(self.session.deployment.name, "accept", *ids, "--withdraw")
+                command = format_cli_command(self.session.deployment_name, "accept", *ids, "--withdraw")
                 raise StateError(
                     *(causes[finding_id] for finding_id in ids),
                     f"Its acceptance may still be stored. To remove it, run `{command}`.",
@@ -439,7 +435,7 @@ class _BucketStore:
     def _withdraw(
         self, acceptances: Sequence[StoredAcceptance], findings: Sequence[SelectedFinding]
     ) -> ProposalResult:
-        caller = self.session.clients.caller_arn
+        caller = self.session.author
 
         def remove(group: Sequence[StoredAcceptance]) -> None:
             stack = group[0].stack
@@ -470,5 +466,5 @@ class _BucketStore:
                 for entry in entries:
                     if (format_path(entry.path), entry.accepted_at) == accepted:
                         return logical_id, entry
-        status = format_cli_command(self.session.deployment.name, "status", stack.name, "--all")
+        status = format_cli_command(self.session.deployment_name, "status", stack.name, "--all")
         raise UsageError(f"The finding {target.id} is not accepted. `{status}` lists the accepted findings.")

@@ -8,14 +8,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from driftwarden.cli.lookup.findings import StoredFinding
-from driftwarden.cli.lookup.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
-from driftwarden.cli.lookup.rule_matching import hides_finding, matches_location
-from driftwarden.cli.lookup.rule_text import append_rule, remove_ignore_rules
-from driftwarden.cli.lookup.selection import SelectedFinding, require_own_account
-from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source
-from driftwarden.cli.session import CommandSession
-from driftwarden.core.advice import NAME_DEPLOYMENT, PROPOSED_RULE_FILE
 from driftwarden.core.errors import ConfigurationError, UsageError
 from driftwarden.core.findings import Finding
 from driftwarden.core.limits import MAX_RULE_FILE_BYTES
@@ -24,8 +16,13 @@ from driftwarden.core.rules.rule_file import parse_rule_file
 from driftwarden.core.showing import HIDDEN
 from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import decode_text, read_text, replace_text
+from driftwarden.responses.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
+from driftwarden.responses.rule_matching import hides_finding, matches_location
+from driftwarden.responses.rule_text import append_rule, remove_ignore_rules
+from driftwarden.responses.selection import SelectedFinding
+from driftwarden.responses.session import ResponseSession
 from driftwarden.secrets.output.shown import hide
-from driftwarden.state.control import ControlStore, open_control_store
+from driftwarden.state.control import ControlStore
 
 LOCAL_RULE_NOTE: Final = "The rule will apply in every account and region that you scan with this file."
 
@@ -123,7 +120,7 @@ def _is_redundant(rule: IgnoreRule, existing: IgnoreRule) -> bool:
     return existing == replace(rule, number=existing.number, line=existing.line, reason=existing.reason)
 
 
-def open_local_rules(session: CommandSession, file: Path) -> RuleFileDraft:
+def open_local_rules(session: ResponseSession, file: Path) -> RuleFileDraft:
     """Start a change of a local file, which may not exist yet. Raises ConfigurationError if it is invalid."""
     old = None
     if file.exists():
@@ -139,13 +136,13 @@ def open_local_rules(session: CommandSession, file: Path) -> RuleFileDraft:
     return RuleFileDraft(str(file), SourceKind.CLOUDFORMATION, old or "", write)
 
 
-def open_stored_rules(session: CommandSession, control: ControlStore) -> RuleFileDraft:
+def open_stored_rules(session: ResponseSession, control: ControlStore) -> RuleFileDraft:
     """Start a change of the rule file in a bucket. Raises ConfigurationError if it is invalid."""
     stored = control.fetch_rule_file()
     uri = control.ignore_rules_uri
 
     def write(text: str) -> None:
-        save_rule_file(session, control, text, stored)
+        save_rule_file(session.out, session.author, control, text, stored)
 
     try:
         return RuleFileDraft(uri, control.kind, decode_text(get_rule_file_body(stored), uri), write)
@@ -155,32 +152,6 @@ def open_stored_rules(session: CommandSession, control: ControlStore) -> RuleFil
             "it with `rules store`.",
             *error.lines,
         ) from error
-
-
-def open_stack_control(session: CommandSession, stored: StoredFinding) -> ControlStore:
-    """Return the store of a stack's acceptances and rules. The control bucket serves every account.
-
-    Raises:
-        ConfigurationError: There is none. The message proposes a local file.
-        UsageError: It is cdkd's state bucket in another account.
-    """
-    stack = stored.stack
-    advice = f"To use a file that you keep in git, add `--ignore-file {PROPOSED_RULE_FILE}`."
-    if stack.source is SourceKind.CDKD:
-        require_own_account(session, stack)
-        if stored.history is None:
-            session.out.print_note(
-                f"There is no Driftwarden deployment, so this will be stored in cdkd's state bucket. {advice}"
-            )
-        return switch_source(session.with_state_location(stored.state_location), stack.source).store.control
-    name, owner, key_arn = locate_control_bucket(session)
-    if not name:
-        raise ConfigurationError(
-            f"There is no Driftwarden deployment to store this in. {advice}", NAME_DEPLOYMENT
-        )
-    control = open_control_store(owner, name, stack.account, key_arn=key_arn)
-    _ = control.bucket  # Fail before the preview if the bucket is missing.
-    return control
 
 
 def could_be_credential(finding: Finding) -> bool:
