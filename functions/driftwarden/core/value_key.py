@@ -39,6 +39,10 @@ class ValueKey:
         """Return an HMAC of a text, as 32 hexadecimal digits."""
         return self._compute_hmac(b"sign", text.encode(errors="surrogatepass")).hex()[:32]
 
+    def sign_response(self, text: str) -> str:
+        """Like `sign`, for a token. Viewers read `sign` of live values, which an intruder can choose."""
+        return self._compute_hmac(b"response", text.encode(errors="surrogatepass")).hex()[:32]
+
     def seal(self, data: bytes) -> bytes:
         """Encrypt data that a later scan needs back, with AES-SIV (RFC 5297), which needs no nonce."""
         return self._create_cipher().encrypt(data, None)

@@ -89,7 +89,7 @@ def has_shown_values(token: str, findings: Iterable[TrackedFinding], key: ValueK
 
 def _hash_values(findings: Iterable[TrackedFinding], key: ValueKey) -> str:
     shown = sorted(map(_describe_shown, findings))
-    return key.sign(json.dumps(["shown values", shown]))[:_VALUE_DIGITS]
+    return key.sign(json.dumps(shown))[:_VALUE_DIGITS]
 
 
 def _describe_shown(finding: TrackedFinding) -> list[str]:
@@ -103,4 +103,4 @@ def _describe_shown(finding: TrackedFinding) -> list[str]:
 
 def _sign(scope: InputScope, expiry: str, values: str, key: ValueKey) -> str:
     fields = [scope.action, build_stack_path(scope.stack), sorted(scope.ids), scope.by]
-    return key.sign(json.dumps(["response", *fields, expiry, values]))
+    return key.sign_response(json.dumps([*fields, expiry, values]))

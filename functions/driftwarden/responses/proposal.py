@@ -62,6 +62,13 @@ class Proposal:
     warnings: Sequence[str] = ()
     apply: Callable[[], ProposalResult] = field(repr=False)
 
+    def changes_only(self, stack: StackId) -> bool:
+        """Return whether all affected edits are in one stack. No button or input may act on several.
+
+        A rule can name a pattern, and a name can be in many accounts.
+        """
+        return all(other == stack for other, _ in self.entries)
+
 
 def parse_optional_expiry(text: str) -> str:
     """Return the last day as YYYY-MM-DD, or "" for an empty text. Raises UsageError."""

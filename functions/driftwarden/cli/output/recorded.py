@@ -8,6 +8,7 @@ from rich.console import Console
 
 from driftwarden.cli.output.console import ConsoleOutput
 from driftwarden.core.errors import UsageError
+from driftwarden.responses.output import WarningLog
 from driftwarden.secrets.by_value.redact import Redactor
 
 
@@ -19,16 +20,15 @@ class RecordedOutput(ConsoleOutput):
     """
 
     def __init__(self, redactor: Redactor) -> None:
-        self.warnings: list[str] = []
+        self._log = WarningLog(redactor)
+        self.warnings = self._log.warnings
         self._sanitize = redactor.sanitize_text
         console = Console(file=io.StringIO(), force_terminal=False)
         super().__init__(json=False, redactor=redactor, console=console)
 
     def warn(self, *lines: str) -> None:
         """Record a warning."""
-        text = " ".join(map(self._sanitize, lines))
-        if text and text not in self.warnings:
-            self.warnings.append(text)
+        self._log.warn(*lines)
 
     def prompt(self, question: str) -> str:
         """Raise UsageError, because nobody can answer."""

@@ -1,0 +1,1 @@
+"""The response function, which accepts, ignores, withdraws and scans for the `respond` state machine."""

@@ -1,0 +1,31 @@
+"""The author of a response that came through the `respond` state machine.
+
+Step Functions does not tell a function who started an execution. The author is therefore stored as the
+execution's ARN, which CloudTrail ties to its caller, followed by the name that the person typed:
+
+    arn:aws:states:eu-west-1:111122223333:execution:Driftwarden-respond:4f1c/Ann%20Lee
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+from urllib.parse import quote, unquote
+
+from driftwarden.core.formatting.sanitize import escape_controls
+
+_AUTHOR: Final = re.compile(
+    r"arn:[a-z-]+:states:[a-z0-9-]+:\d{12}:execution:[\w.%~:-]+/([\w.%~@-]+)", re.ASCII
+)
+_MAX_LENGTH: Final = 700
+"""That of an author in a rule file, where it must also be ASCII without spaces."""
+
+
+def format_response_author(execution_arn: str, name: str) -> str:
+    """Return the author to store. The name is encoded, so that it cannot pose as another ARN."""
+    return f"{quote(execution_arn, safe=':')}/{quote(name, safe='@', errors='replace')}"[:_MAX_LENGTH]
+
+
+def shorten_response_authors(text: str) -> str:
+    """Replace each such author by a name such as `Ann Lee (self-reported)`."""
+    return _AUTHOR.sub(lambda author: f"{escape_controls(unquote(author[1]))} (self-reported)", text)
