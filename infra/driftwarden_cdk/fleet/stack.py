@@ -209,9 +209,14 @@ class FleetInfrastructure(Construct):
             actions=["s3:GetObject", "s3:PutObject"],
             resources=[f"{self._reports}/{key}" for key in (VALUE_KEY, DEPLOYMENT_FACTS_KEY)],
         )
+        # A stack's page shows the values of earlier reports.
+        yield iam.PolicyStatement(
+            actions=["s3:GetObject", "s3:PutObject"],
+            resources=self._get_document_arns("reports", "values/reports"),
+        )
         yield iam.PolicyStatement(
             actions=["s3:PutObject"],
-            resources=self._get_document_arns("reports", "values/reports", _REPORT_PAGES, "events/scan"),
+            resources=self._get_document_arns(_REPORT_PAGES, "events/scan"),
         )
         yield iam.PolicyStatement(actions=["s3:GetObject"], resources=self._get_document_arns(FIRST_PREFIX))
         inventories = [build_fleet_key(fleet.name, "inventory.json") for fleet in self._fleets]

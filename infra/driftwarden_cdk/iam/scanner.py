@@ -29,6 +29,7 @@ from driftwarden.storage.keys import (
     build_resource_index_key,
     build_rule_facts_key,
     build_snapshot_key,
+    build_stack_path,
 )
 
 from ..config.defaults import DeploymentDefaults
@@ -45,6 +46,10 @@ OWNER_TOPIC_JUSTIFICATION = "A tag can set the owner at run time. The pattern co
 ATTRIBUTION_JUSTIFICATION = {
     "LookUpCloudTrailEvents": "cloudtrail:LookupEvents has no resource-level permissions."
 }
+_READ_FOLDERS = (REPORTS, REPORT_VALUES)
+"""A scanner also reads these: the stack's page shows the values of earlier reports."""
+_WRITTEN_FOLDERS = (PAGES, DIGEST_QUEUE, f"{SCAN_LOG}????-??-??/")
+"""A `*` for the day would also match the keys of other stacks."""
 
 
 def get_stack_id(watched: WatchedStack) -> StackId:
@@ -90,9 +95,10 @@ def build_output_statements(
     """
     stack = get_stack_id(watched)
     running = f"{outputs.reports}/{build_lease_key(stack)}"
-    yield _allow("WriteReports", ["s3:PutObject"], list(get_report_arns(watched, outputs)))
+    yield _allow("WriteReports", ["s3:PutObject"], _get_folder_arns(watched, outputs, _WRITTEN_FOLDERS))
     history_arns = [f"{outputs.reports}/{key(stack)}" for key in (build_latest_key, build_history_key)]
     history_arns.append(get_snapshot_arn(watched, outputs))
+    history_arns += _get_folder_arns(watched, outputs, _READ_FOLDERS)
     if watched.watch_events:
         history_arns.append(f"{outputs.reports}/{build_resource_index_key(stack)}")
     records = (f"{outputs.reports}/{build_rule_facts_key(uri)}" for uri in _list_rule_files(watched, outputs))
@@ -214,13 +220,14 @@ def _allow_snapshot_key(watched: WatchedStack, outputs: ScannerOutputArns) -> ia
     )
 
 
-def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> tuple[str, ...]:
+def get_report_arns(watched: WatchedStack, outputs: ScannerOutputArns) -> list[str]:
     """Return the S3 ARN patterns of the stack's JSON and HTML reports, events and queued changes."""
-    latest = build_latest_key(get_stack_id(watched))
-    stack_path = latest.removeprefix("latest/").removesuffix(".json")
-    # A `*` for the day would also match the keys of other stacks.
-    folders = (REPORTS, REPORT_VALUES, PAGES, DIGEST_QUEUE, f"{SCAN_LOG}????-??-??/")
-    return tuple(f"{outputs.reports}/{folder}{stack_path}/*" for folder in folders)
+    return _get_folder_arns(watched, outputs, (*_READ_FOLDERS, *_WRITTEN_FOLDERS))
+
+
+def _get_folder_arns(watched: WatchedStack, outputs: ScannerOutputArns, folders: Iterable[str]) -> list[str]:
+    stack_path = build_stack_path(get_stack_id(watched))
+    return [f"{outputs.reports}/{folder}{stack_path}/*" for folder in folders]
 
 
 def get_snapshot_arn(watched: WatchedStack, outputs: ScannerOutputArns) -> str:

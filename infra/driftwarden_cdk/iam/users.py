@@ -1,4 +1,4 @@
-"""Managed policies for the people who read findings and respond to alerts. Neither reads a live resource."""
+"""Managed policies for the people who read findings and respond to alerts. None reads a live resource."""
 
 from __future__ import annotations
 
@@ -10,9 +10,7 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_lambda as lambda_
 from constructs import Construct
 
-from driftwarden.core.deployment_outputs import RESPONDER_OUTPUT, SCANNER_ALIAS, VIEWER_OUTPUT
-from driftwarden.core.stacks import SourceKind
-from driftwarden.state.keys import ControlKeys, StateKeys
+from driftwarden.core.deployment_outputs import AUDITOR_OUTPUT, RESPONDER_OUTPUT, SCANNER_ALIAS, VIEWER_OUTPUT
 from driftwarden.storage.keys import (
     ACCOUNTS,
     EVENTS,
@@ -28,10 +26,17 @@ from driftwarden.storage.keys import (
 )
 
 from ..config.tables import ScheduledFleet, WatchedStack
-from .cloudformation import ANY_STACK
+from .console import CONSOLE_JUSTIFICATION, allow_console_reads
 from .nag import suppress_all_resources, suppress_wildcard_arns
 from .names import build_name_pattern
 from .principals import allow_key_use
+from .responses import (
+    RespondMachine,
+    ResponseStore,
+    allow_describing_deployment,
+    format_states_arn,
+    list_state_stores,
+)
 
 _VIEWED_PREFIXES: Final = (
     REPORTS,
@@ -77,7 +82,7 @@ def get_manual_machine_name(deployment: str, fleet: str) -> str:
 
 
 class UserPolicies:
-    """The viewer and responder policies of a deployment, with their outputs.
+    """The viewer, auditor and responder policies of a deployment, with their outputs.
 
     Attributes:
         viewers: Reads findings, reports, rules and acceptances, but no hidden value.
@@ -93,19 +98,23 @@ class UserPolicies:
     def __init__(self, scope: Construct, *, reports: str, control: str, key: str) -> None:
         self.viewers = iam.ManagedPolicy(scope, "Viewer", description="Driftwarden: view findings")
         self.responders = iam.ManagedPolicy(scope, "Responder", description="Driftwarden: respond to alerts")
+        auditors = iam.ManagedPolicy(scope, "Auditor", description="Driftwarden: read hidden values")
         self._both = (self.viewers, self.responders)
-        self._state_locations: set[tuple[str, str]] = set()
-        name = cdk.Stack.of(scope).stack_name
+        self._name = cdk.Stack.of(scope).stack_name
         self.allow_finding_deployment(self._both)
         self._allow_listing()
         self._allow(self._both, ["s3:ListBucket"], [reports])
         viewed = [*(f"{prefix}*" for prefix in _VIEWED_PREFIXES), START_PAGE_KEY]
         self._allow(self._both, ["s3:GetObject"], [f"{reports}/{pattern}" for pattern in viewed])
-        self.allow_values(self.responders, reports)
-        self._allow_control(control, ControlKeys(ANY_STACK.account), key)
-        self._allow_scans(name)
+        self._allow([self.responders], ["s3:GetObject"], [f"{reports}/{VALUES}*"])
+        self._allow_store(ResponseStore.for_control_bucket(control, key))
+        self._allow_scans()
+        self._allow_responses()
+        self.allow_values(auditors, reports)
+        auditors.add_statements(allow_key_use(key, "s3", write=False))
         for output, policy, text in (
             (VIEWER_OUTPUT, self.viewers, "IAM policy for people who read findings and reports."),
+            (AUDITOR_OUTPUT, auditors, "IAM policy that lets a viewer also read hidden values."),
             (
                 RESPONDER_OUTPUT,
                 self.responders,
@@ -115,31 +124,28 @@ class UserPolicies:
             cdk.CfnOutput(scope, output, key=output, value=policy.managed_policy_arn, description=text)
 
     def allow_values(self, policy: iam.ManagedPolicy, reports: str) -> None:
-        """Allow reading the values that reports and plans hide. `reports` is the bucket's ARN."""
-        self._allow([policy], ["s3:GetObject"], [f"{reports}/{VALUES}*"])
+        """Allow reading hidden values and their pages, but not the key that signs the inputs of `respond`.
+
+        `reports` is the bucket's ARN.
+        """
+        # The key is the only object that is in no folder of `values/`.
+        self._allow([policy], ["s3:GetObject"], [f"{reports}/{VALUES}*/*"])
 
     def allow_finding_deployment(self, policies: Sequence[iam.ManagedPolicy]) -> None:
         """Allow describing the deployment's stacks by name, which the CLI tries in each region."""
-        name = cdk.Stack.of(self.viewers).stack_name
-        stacks = f"arn:{cdk.Aws.PARTITION}:cloudformation:*:{cdk.Aws.ACCOUNT_ID}:stack/{name}"
-        self._allow(policies, ["cloudformation:DescribeStacks"], [f"{stacks}/*", f"{stacks}-*/*"])
+        for policy in policies:
+            self._add(policy, [allow_describing_deployment(self._name, "*")])
 
     def allow_state_buckets(self, tables: Iterable[WatchedStack | ScheduledFleet]) -> None:
         """Allow the rules and acceptances of this account's cdkd stacks, but not their state."""
-        for table in tables:
-            name = table.state_bucket or f"cdkd-state-{cdk.Aws.ACCOUNT_ID}"
-            location = (name, table.state_prefix)
-            if SourceKind.CDKD not in table.kinds or table.is_remote or location in self._state_locations:
-                continue
-            self._state_locations.add(location)
-            if len(self._state_locations) > _MAX_STATE_LOCATIONS:
-                cdk.Annotations.of(self.responders).add_warning(
-                    f"The IAM policy for responding has no room for the state bucket or prefix of "
-                    f"{table.name}. Allow access to its accepted values and rules in your own policy."
-                )
-                continue
-            bucket = f"arn:{cdk.Aws.PARTITION}:s3:::{name}"
-            self._allow_control(bucket, StateKeys(table.state_prefix), table.state_kms_key_arn)
+        stores = list_state_stores(tables)
+        for store in stores[:_MAX_STATE_LOCATIONS]:
+            self._allow_store(store)
+        for store in stores[_MAX_STATE_LOCATIONS:]:
+            cdk.Annotations.of(self.responders).add_warning(
+                f"The IAM policy for responding has no room for the state bucket or prefix of "
+                f"{store.table}. Allow access to its accepted values and rules in your own policy."
+            )
 
     def _allow_listing(self) -> None:
         """`status` names the unwatched stacks, and the CLI searches the regions for the deployment."""
@@ -148,29 +154,31 @@ class UserPolicies:
             policy.add_statements(iam.PolicyStatement(sid="List", actions=actions, resources=["*"]))
             suppress_all_resources(policy, {"List": "ListStacks has no resource-level permissions."})
 
-    def _allow_control(self, bucket: str, keys: ControlKeys | StateKeys, key: str | None) -> None:
-        objects = [
-            f"{bucket}/{name}" for name in (keys.ignore_rules, keys.build_acceptances_key(ANY_STACK.ref))
-        ]
-        # The last valid version of the rule file stays in force.
-        listings = ["s3:ListBucket", "s3:ListBucketVersions"]
-        self._allow([self.viewers], listings, [bucket])
-        # A write repeats the bucket's encryption in its headers.
-        self._allow([self.responders], ["s3:GetEncryptionConfiguration", *listings], [bucket])
-        self._allow(self._both, ["s3:GetObject", "s3:GetObjectVersion"], objects)
-        self._allow([self.responders], ["s3:PutObject"], objects)
-        if key:
-            self.viewers.add_statements(allow_key_use(key, "s3", write=False))
-            self.responders.add_statements(allow_key_use(key, "s3"))
+    def _allow_store(self, store: ResponseStore) -> None:
+        self._add(self.viewers, store.allow_reads())
+        self._add(self.responders, store.allow_writes())
 
-    def _allow_scans(self, name: str) -> None:
-        self._allow([self.responders], ["lambda:InvokeFunction"], [get_manual_alias_pattern(name)])
+    def _allow_scans(self) -> None:
+        self._allow([self.responders], ["lambda:InvokeFunction"], [get_manual_alias_pattern(self._name)])
         for action, kind in (("StartExecution", "stateMachine"), ("DescribeExecution", "execution")):
-            fleets = f"arn:{cdk.Aws.PARTITION}:states:{_LOCATION}:{kind}:{get_manual_machine_name(name, '*')}"
+            fleets = format_states_arn(kind, get_manual_machine_name(self._name, "*"))
             self._allow([self.responders], [f"states:{action}"], [fleets])
+
+    def _allow_responses(self) -> None:
+        """Nobody else may read the executions of `respond`, because their inputs have tokens."""
+        machine = RespondMachine(self._name)
+        self._allow([self.responders], ["states:StartExecution"], [machine.arn])
+        executions = [machine.executions]
+        self._add(self.responders, allow_console_reads([machine.arn], executions, executions))
+        suppress_all_resources(self.responders, CONSOLE_JUSTIFICATION)
 
     def _allow(self, policies: Sequence[iam.ManagedPolicy], actions: list[str], resources: list[str]) -> None:
         for policy in policies:
-            policy.add_statements(iam.PolicyStatement(actions=actions, resources=resources))
-            reason = "Stacks and scanners change without a change of this policy."
-            suppress_wildcard_arns(policy, reason, *(arn for arn in resources if "*" in arn))
+            self._add(policy, [iam.PolicyStatement(actions=actions, resources=resources)])
+
+    def _add(self, policy: iam.ManagedPolicy, statements: Iterable[iam.PolicyStatement]) -> None:
+        for statement in statements:
+            policy.add_statements(statement)
+            reason = "Stacks, scanners and executions change without a change of this policy."
+            patterns = (arn for arn in statement.resources if "*" in arn and arn != "*")
+            suppress_wildcard_arns(policy, reason, *patterns)

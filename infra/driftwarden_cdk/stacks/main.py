@@ -33,6 +33,7 @@ from ..iam.reads import list_secret_arns
 from ..iam.scanner import get_urgent_topic_name
 from ..iam.users import UserPolicies
 from ..organization.hub_reverter import add_hub_reverter
+from ..respond.construct import ResponseWorkflow
 from ..scanner.change_events import ChangeEventPipeline
 from ..scanner.digest import DailyDigest
 from ..scanner.monitoring import DeploymentMonitoring, create_delivery_alarm
@@ -125,7 +126,7 @@ def _create_deployment_resources(
 
 
 class DriftwardenStack(DeploymentStack):
-    """Stack with the shared resources, the digest, and any approval gate and change event pipeline."""
+    """Stack with the shared resources, the digest, `respond`, and any gate and change event pipeline."""
 
     def __init__(self, scope: cdk.App, *, config: DeploymentConfig, target: BuildTarget) -> None:
         defaults = config.defaults
@@ -145,6 +146,7 @@ class DriftwardenStack(DeploymentStack):
         if config.fleets:
             digest.add_fleets(config.fleets)
         ScheduledPages(self, "Pages", config=config, shared=shared)
+        ResponseWorkflow(self, "Responses", config=config, shared=shared)
 
         gate = None
         if config.allows_reverts:
