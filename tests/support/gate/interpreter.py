@@ -120,7 +120,7 @@ class Interpreter:
     def _invoke(self, parameters: dict[str, Any], region: str, state_credentials: Any) -> dict[str, Any]:
         name = parameters["FunctionName"]
         event = json.loads(parameters["Payload"])
-        self.calls.append(event["step"])
+        self.calls.append(event.get("step", name))
         try:
             return {"StatusCode": 200, "Payload": self.functions[name](event)}
         except Exception as error:

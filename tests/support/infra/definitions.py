@@ -23,6 +23,7 @@ _GATE_FUNCTIONS: Final = {
     "GateRequester": "notify",
     "GateRecorder": "decide",
     "GateExecutor": "execute",
+    "ResponsesHandler": "respond",
 }
 _GATE_CONFIG: Final = """
 [defaults]
@@ -41,7 +42,7 @@ revert = true
 def read_definitions(app: SynthesizedApp) -> Definitions:
     """Return each definition by the state machine's name, without the deployment's, such as `run`.
 
-    The ARN of a gate function becomes `plan`, `notify`, `decide` or `execute`, and any other its logical id.
+    The ARN of a gate function becomes its name in `_GATE_FUNCTIONS`, and any other its logical id.
     """
     definitions = {}
     for machine in app.find_resources("AWS::StepFunctions::StateMachine").values():
@@ -72,6 +73,8 @@ def synthesize_gate(tmp_path_factory: pytest.TempPathFactory) -> Callable[..., D
             synthesize(config, folder)
 
         folder = build_once(tmp_path_factory, f"gate-{timeout}-{four_eyes}", make)
-        return read_definitions(SynthesizedApp(folder))
+        definitions = read_definitions(SynthesizedApp(folder))
+        del definitions["respond"]
+        return definitions
 
     return load

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
+import pytest
+
+from scripts.synthesis import synthesize
 from tests.support.infra.simulator import REGION
 from tests.support.infra.update_targets import arn
+from tests.support.workers import build_once
 
 ROLE = arn("iam:role/service-role/worker")
 EXTRA = ["iam:PassRole", "lambda:PutProvisionedConcurrencyConfig"]
@@ -52,3 +58,12 @@ revert_units = ["{UNIT}"]
 revert = true
 extra_write_actions = ["iot:UpdateThing"]
 """
+
+
+@pytest.fixture(scope="module")
+def assembly(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    def make(folder: Path) -> None:
+        folder.with_suffix(".toml").write_text(CONFIG)
+        synthesize(folder.with_suffix(".toml"), folder)
+
+    return build_once(tmp_path_factory, "simulated", make)

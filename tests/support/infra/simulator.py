@@ -129,3 +129,18 @@ class SimulatedRole:
         }
         resource = CONTROL_BUCKET_ARN if "Control" in json.dumps(value) else "arn:aws:s3:::own-resource"
         return parameters.get(value.get("Ref", ""), resource)
+
+
+def list_principals(assembly: Path) -> list[tuple[str, str, str]]:
+    """Return the logical id, kind and stack of each role of the deployment, and of each policy for people."""
+    found = []
+    for path in assembly.glob("*.template.json"):
+        resources = json.loads(path.read_text())["Resources"]
+        for name, resource in resources.items():
+            kind = resource["Type"].removeprefix("AWS::IAM::")
+            is_attached = "Roles" in resource.get("Properties", {}) or f'"Ref": "{name}"' in json.dumps(
+                resources
+            )
+            if kind == "Role" or (kind == "ManagedPolicy" and not is_attached):
+                found.append((name, kind, path.name.removesuffix(".template.json")))
+    return found
