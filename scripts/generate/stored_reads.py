@@ -188,7 +188,9 @@ def _hash(value: Any) -> str:
 
 
 class _UnlimitedAccess(ReadAccess):
-    def wait_for_quota(self, service: str, operation: str, region: str) -> None:
+    def wait_for_quota(
+        self, service: str, operation: str, region: str, params: Mapping[str, Any] | None = None
+    ) -> None:
         pass
 
 

@@ -32,10 +32,14 @@ class ReadAccess:
     unsupported_operations: set[tuple[str, str, str]] = field(default_factory=set)
     observation: ResourceObservation = field(default_factory=ResourceObservation, repr=False)
 
-    def wait_for_quota(self, service: str, operation: str, region: str) -> None:
-        """Block until the quota allows another request."""
+    def wait_for_quota(
+        self, service: str, operation: str, region: str, params: Mapping[str, Any] | None = None
+    ) -> None:
+        """Block until the quotas allow another request with these parameters."""
         throttled = self.clients.get_throttle_count(service, operation, region)
-        self.rate_limiter.wait(service, operation, region, throttled, sleep=self.scheduler.sleep)
+        self.rate_limiter.wait(
+            service, operation, region, throttled, params=params, sleep=self.scheduler.sleep
+        )
 
     def request(self, service: str, operation: str, params: Mapping[str, Any], region: str) -> Any:
         """Send one rate-limited request and return the parsed response. botocore errors propagate.
@@ -46,7 +50,7 @@ class ReadAccess:
             params: Request parameters, with placeholders already filled.
             region: Region of the endpoint.
         """
-        self.wait_for_quota(service, operation, region)
+        self.wait_for_quota(service, operation, region, params)
         return getattr(self.clients.retrying_client(service, region), xform_name(operation))(**params)
 
     def paginate(
@@ -70,11 +74,11 @@ class ReadAccess:
             paginator = _create_paginator(self.clients.retrying_client(service, region), operation, *tokens)
         else:
             paginator = self.clients.get_paginator(service, xform_name(operation), region)
-        self.wait_for_quota(service, operation, region)
+        self.wait_for_quota(service, operation, region, params)
         for number, page in enumerate(paginator.paginate(**params)):
             if number:
                 # Whether another page exists is only known after fetching it, so charge the quota afterwards.
-                self.wait_for_quota(service, operation, region)
+                self.wait_for_quota(service, operation, region, params)
             yield page
 
 

@@ -35,6 +35,11 @@ class TokenBucket:
         self._throttled_at: float | None = None
         self._recent: deque[float] = deque(maxlen=512)
 
+    @property
+    def is_slowed(self) -> bool:
+        """Whether throttling has lowered the rate, and it has not yet recovered."""
+        return self.rate < self._max_rate
+
     def reserve(self, now: float) -> float:
         """Take a token and return the seconds to wait before sending the request."""
         if self._updated_at is not None:

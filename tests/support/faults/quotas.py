@@ -44,9 +44,12 @@ DOCUMENTED_QUOTAS: Final = (
     ServiceQuota("ec2", "", 20, 100, per_operation=True),
     ServiceQuota("iam", "", 15, 30, per_operation=True),
     ServiceQuota("logs", r"DescribeLogGroups$", 10, 10),
-    ServiceQuota("logs", r"Filters$|GetDataProtectionPolicy$|ListTagsForResource$", 5, 5, per_operation=True),
+    ServiceQuota("logs", r"Filters$|GetDataProtectionPolicy$", 5, 5, per_operation=True),
+    ServiceQuota("logs", r"ListTagsForResource$", 30, 30),
     ServiceQuota("monitoring", r"DescribeAlarms$", 9, 9),
+    ServiceQuota("monitoring", r"ListTagsForResource$", 10, 10),
     ServiceQuota("route53", "", 5, 5),
+    ServiceQuota("sns", r"ListTagsForResource$", 10, 10),
     ServiceQuota("ssm", r"GetParameters?$", 40, 40),
     ServiceQuota("states", "", 20, 100, per_operation=True),
 )

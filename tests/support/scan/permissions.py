@@ -46,9 +46,9 @@ class ScanRequests:
         self._running: dict[int, set[tuple[str, str]]] = {}
         wait_for_quota = ReadAccess.wait_for_quota
 
-        def record(access: ReadAccess, service: str, operation: str, region: str) -> None:
+        def record(access: ReadAccess, service: str, operation: str, *arguments: Any) -> None:
             self._running.get(_identify(access), set()).add((service, operation))
-            wait_for_quota(access, service, operation, region)
+            wait_for_quota(access, service, operation, *arguments)
 
         monkeypatch.setattr(ReadAccess, "wait_for_quota", record)
         for name in _SCAN_STEPS:

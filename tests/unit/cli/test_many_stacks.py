@@ -52,7 +52,7 @@ class FakeScan:
     ) -> None:
         self._states += states
         for number, state in enumerate(states, 1):
-            progress(number * RESOURCES, len(states) * RESOURCES)
+            progress(number * RESOURCES, len(states) * RESOURCES, "")
             if preview:
                 preview(make_report(ref=state.ref))
 
@@ -99,7 +99,7 @@ def test_progress_estimates_total_across_sources() -> None:
     sources = [
         _build_source(FakeStateStore(), [f"{name}{number}" for number in range(100)]) for name in "ABC"
     ]
-    actual = list(scan_many.scan_sources(sources, lambda done, total: updates.append((done, total))))
+    actual = list(scan_many.scan_sources(sources, lambda done, total, _: updates.append((done, total))))
     assert [report.ref.name[0] for report in actual] == [*"A" * 100, *"B" * 100, *"C" * 100]
     assert {total for _, total in updates} == {300 * RESOURCES}
     assert max(updates) == (300 * RESOURCES, 300 * RESOURCES)

@@ -428,8 +428,8 @@ def test_revert_reports_progress(run: CliRunner, monkeypatch: pytest.MonkeyPatch
     reported: list[tuple[str, int, int]] = []
 
     @contextmanager
-    def record_progress(_: ConsoleOutput, description: str) -> Iterator[Callable[[int, int], None]]:
-        yield lambda done, total: reported.append((description, done, total))
+    def record_progress(_: ConsoleOutput, description: str) -> Iterator[Callable[[int, int, str], None]]:
+        yield lambda done, total, _: reported.append((description, done, total))
 
     monkeypatch.setattr(ConsoleOutput, "show_progress", record_progress)
     assert run("drift", "Shop", "--revert", "--yes").status == 0

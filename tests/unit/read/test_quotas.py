@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from driftwarden.read.quotas import RateLimiter
@@ -29,3 +31,18 @@ def test_every_page_counts_once(
     assert_live(read(ROLE, "r"))
     assert acquired.count("ListRolePolicies") == len(responses.get_requests("iam:ListRolePolicies")) == pages
     assert acquired.count("GetRole") == 1
+
+
+def test_pool_of_a_request_reaches_the_limiter(
+    responses: StubResponses, read: ResourceReader, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pools: dict[str, str] = {}
+
+    def wait(_limits: RateLimiter, _service: str, operation: str, *_: object, **options: Any) -> None:
+        pools[operation] = options["params"]["UserPoolId"]
+
+    monkeypatch.setattr(RateLimiter, "wait", wait)
+    responses["cognito-idp:DescribeUserPool"] = {"UserPool": {"Id": "us-east-1_a", "Name": "users"}}
+    responses["cognito-idp:GetUserPoolMfaConfig"] = {"MfaConfiguration": "OFF"}
+    assert_live(read("AWS::Cognito::UserPool", "us-east-1_a"))
+    assert pools["GetUserPoolMfaConfig"] == "us-east-1_a"

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from rich.console import Console
+from collections.abc import Iterator
+
+from rich.console import Console, RenderableType
 from rich.progress import (
     BarColumn,
     MofNCompleteColumn,
@@ -26,7 +28,18 @@ def create_progress_bar(console: Console) -> Progress:
         TimeElapsedColumn(),
         TimeRemainingColumn(elapsed_when_finished=False),
     )
-    return Progress(*columns, console=console, transient=True)
+    return _ProgressWithNotes(*columns, console=console, transient=True)
+
+
+class _ProgressWithNotes(Progress):
+    """Shows a task's `note` field on a line below the bar, because the bar leaves no room for a sentence."""
+
+    def get_renderables(self) -> Iterator[RenderableType]:
+        yield from super().get_renderables()
+        for task in self.tasks:
+            # On a restart, rich erases as many lines as it drew when it stopped, so that must be one line.
+            if (note := task.fields.get("note")) and self.live.is_started:
+                yield Text(note, style="dim", no_wrap=True, overflow="ellipsis")
 
 
 class _RateColumn(ProgressColumn):

@@ -9,18 +9,19 @@ from typing import TypeAlias, TypeVar
 
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.selector import ResourceSelector
+from driftwarden.read.access import ReadAccess
 from driftwarden.read.api import create_read_context
 from driftwarden.read.batch import plan_batch_requests
 from driftwarden.read.context import ReadContext
 from driftwarden.read.prefetch_cache import PrefetchedResponses
-from driftwarden.read.scheduler import ReadJob, ReadScheduler
+from driftwarden.read.scheduler import ReadJob
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.resource.scanner import ResourceScanner
 
 T = TypeVar("T")
 
-ProgressCallback: TypeAlias = Callable[[int, int], None]
-"""Called with (finished, total) after each resource."""
+ProgressCallback: TypeAlias = Callable[[int, int, str], None]
+"""Called after each resource with (finished, total, what the other reads are waiting for or "")."""
 
 
 def scan_resources(
@@ -33,9 +34,9 @@ def scan_resources(
     """Run `scan_one` concurrently on the selected resources. Earlier stacks get a service's quota first.
 
     Args:
-        scanners: One for each stack. They share a scheduler.
+        scanners: One for each stack. They share a scheduler and a rate limiter.
         scan_one: Reads and compares one resource.
-        progress: Called with (finished, total) after each resource.
+        progress: Called after each resource.
         only: The resources to read.
         on_stack_read: Called with a scanner's index and its results as soon as they are complete. It must not
             call `scan_resources` with these scanners.
@@ -65,11 +66,11 @@ def scan_resources(
             priority=number,
         )
         jobs_by_stack[number].append(job)
-    return _run_jobs(scanners[0].access.scheduler, jobs_by_stack, progress, on_stack_read)
+    return _run_jobs(scanners[0].access, jobs_by_stack, progress, on_stack_read)
 
 
 def _run_jobs(
-    scheduler: ReadScheduler,
+    access: ReadAccess,
     jobs_by_stack: Sequence[Sequence[ReadJob[T]]],
     progress: ProgressCallback | None,
     on_stack_read: Callable[[int, list[T]], None] | None,
@@ -85,7 +86,7 @@ def _run_jobs(
     def record_result(job: ReadJob[T], result: T) -> None:
         results[job] = result
         if progress:
-            progress(len(results), len(stack_numbers))
+            progress(len(results), len(stack_numbers), access.rate_limiter.describe_wait())
         number = stack_numbers[job]
         unfinished[number] -= 1
         report_if_complete(number)
@@ -93,7 +94,7 @@ def _run_jobs(
     # A stack with nothing to read is complete already.
     for number in range(len(jobs_by_stack)):
         report_if_complete(number)
-    scheduler.run_all(list(stack_numbers), on_result=record_result)
+    access.scheduler.run_all(list(stack_numbers), on_result=record_result)
     return [[results[job] for job in jobs] for jobs in jobs_by_stack]
 
 

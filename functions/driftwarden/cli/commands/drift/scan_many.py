@@ -33,7 +33,7 @@ def scan_sources(
 
     Args:
         sources: Stacks to scan, grouped by source.
-        progress: Called with (resources read, total). The total is an estimate until all states are loaded.
+        progress: Called after each resource. The total is an estimate until all states are loaded.
         preview: Called for each readable stack when it is compared. Its report follows when its batch ends.
 
     Raises:
@@ -92,12 +92,12 @@ class _ProgressTracker:
         self._loaded_stacks += stacks
         earlier = self._done
 
-        def on_progress(done: int, total: int) -> None:
+        def on_progress(done: int, total: int, wait: str) -> None:
             self._done = earlier + done
             if self._progress:
                 # Assume that the remaining stacks are as large as the loaded ones.
                 estimated_total = (earlier + total) * self.stack_count // self._loaded_stacks
-                self._progress(self._done, estimated_total)
+                self._progress(self._done, estimated_total, wait)
 
         return on_progress
 
