@@ -6,9 +6,10 @@ sealed evidence can decide. If that scan fails too, it decides without the evide
 
 from __future__ import annotations
 
+from dataclasses import replace
 from threading import Lock
 
-from driftwarden.core.value_key import ValueKey
+from driftwarden.core.value_key import PinMemory, ValueKey
 from driftwarden.findings.health.storage import KEY, has_failed
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.storage.s3 import ReportBucket
@@ -22,12 +23,26 @@ class ScanKey:
         self._bucket = bucket
         self._key: ValueKey | None = None
         self._lock = Lock()
+        self._pins = PinMemory()
 
     def get(self) -> ValueKey:
         """Return the key, or a temporary one. Thread-safe."""
         with self._lock:
-            self._key = self._key or ensure_value_key(self._bucket)
+            if self._key is None:
+                self._key = ensure_value_key(self._bucket)
+                if not self._key.is_temporary:
+                    self._key = replace(self._key, pins=self._pins)
             return self._key
+
+    def recall_pins(self, history: FindingHistory | None) -> None:
+        """Let the scan use what earlier scans have checked against pins. This does not load the key."""
+        if history:
+            self._pins.earlier = history.pins
+
+    def collect_pins(self, history: FindingHistory, *, is_full: bool) -> dict[str, str]:
+        """Return the history's next `pins`. Only a full scan knows which entries are no longer needed."""
+        kept = {} if is_full else history.pins
+        return dict(sorted((kept | self._pins.used).items()))
 
     @property
     def error(self) -> str:

@@ -7,6 +7,7 @@ under `values/`, so exactly those who may read a hidden value can check a hash o
 from __future__ import annotations
 
 import hmac
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Annotated
 
@@ -19,16 +20,31 @@ Sealed = Annotated[str, Field(pattern=r"^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|
 """A stored result of `ValueKey.seal`, in Base64."""
 
 
+@dataclass(slots=True)
+class PinMemory:
+    """Keyed hashes of the texts that scans have checked against pins (see `rules/value_pins.py`).
+
+    Attributes:
+        earlier: What the stack's history has from earlier scans.
+        used: The entries that this scan has needed.
+    """
+
+    earlier: Mapping[str, str] = field(default_factory=dict)
+    used: dict[str, str] = field(default_factory=dict)
+
+
 @dataclass(frozen=True, slots=True)
 class ValueKey:
     """Signs and encrypts. Equal inputs give equal results, so an unchanged history stays unchanged.
 
     Attributes:
         error: Why the deployment's key could not be used, if this is a random substitute for it.
+        pins: What a deployed scanner remembers under this key. No other program has it.
     """
 
     secret: bytes = field(repr=False)
     error: str = ""
+    pins: PinMemory | None = field(default=None, compare=False, repr=False)
 
     @property
     def is_temporary(self) -> bool:

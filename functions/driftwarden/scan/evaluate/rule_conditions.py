@@ -19,6 +19,7 @@ from driftwarden.core.pairing import match_in_any_order
 from driftwarden.core.policy_copies import remove_target
 from driftwarden.core.rules.ignore_rules import FileRule
 from driftwarden.core.rules.value_patterns import iter_matches, matches_scalar
+from driftwarden.core.value_key import ValueKey
 from driftwarden.properties.canonical.policy import is_policy, normalize_policy
 from driftwarden.properties.rules.properties import PropertyContext, get_root_context
 
@@ -32,7 +33,11 @@ def meets_conditions(rule: FileRule, finding: Finding, live: Any, inner_path: Pr
         live: Its redacted live value without fingerprints, or a part of that.
         inner_path: The path of that part in the value.
     """
-    root = _PatternMatcher(get_root_context(finding.resource_type), is_addition=finding.kind is Kind.ADDITION)
+    root = _PatternMatcher(
+        get_root_context(finding.resource_type),
+        is_addition=finding.kind is Kind.ADDITION,
+        key=finding.value_key,
+    )
     start = (*remove_target(finding.path), *inner_path)
     for field_path, pattern in rule.conditions:
         for path, value in iter_matches(live, field_path, start):
@@ -48,6 +53,7 @@ class _PatternMatcher:
 
     prop: PropertyContext
     is_addition: bool
+    key: ValueKey | None
     is_in_policy: bool = False
 
     def enter(self, step: str | int) -> _PatternMatcher:
@@ -73,7 +79,7 @@ class _PatternMatcher:
             return self._match_fields(pattern, value)
         if isinstance(pattern, Mapping) or isinstance(value, Mapping):
             return False
-        return matches_scalar(pattern, value)
+        return matches_scalar(pattern, value, self.key)
 
     def _match_fields(self, pattern: Mapping[str, Any], value: Mapping[str, Any]) -> bool:
         """Null fields count as missing, because TOML cannot express them."""

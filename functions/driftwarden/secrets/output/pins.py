@@ -10,7 +10,8 @@ from typing import Any
 
 from driftwarden.core.model import PropertyPath
 from driftwarden.core.property_paths import iter_leaves, iter_strings, map_leaves
-from driftwarden.core.rules.value_pins import PIN, pin_text
+from driftwarden.core.rules.value_pins import PIN, matches_pin, pin_text
+from driftwarden.core.value_key import ValueKey
 from driftwarden.secrets.output.shown import list_free_texts
 
 
@@ -30,12 +31,18 @@ def has_pins(value: Any) -> bool:
     return any(map(PIN.fullmatch, iter_strings(value)))
 
 
-def resolve_pins(stored: Any, resource_type: str, path: PropertyPath, live: Any) -> Any:
+def resolve_pins(
+    stored: Any, resource_type: str, path: PropertyPath, live: Any, key: ValueKey | None = None
+) -> Any:
     """Return a stored value with each pin replaced by its text, if the live value at `path` has that."""
-    salts = {pin["salt"] for pin in map(PIN.fullmatch, iter_strings(stored)) if pin}
-    if not salts:
+    if not has_pins(stored):
         return stored
     texts = set(list_free_texts(resource_type, path, live))
     leaves = [leaf for _, leaf in iter_leaves(live) if str(leaf) in texts]
-    by_pin = {pin_text(str(leaf), salt): leaf for salt in salts for leaf in leaves}
-    return map_leaves(stored, lambda leaf: by_pin.get(str(leaf), leaf))
+
+    def resolve(leaf: Any) -> Any:
+        if pin := PIN.fullmatch(str(leaf)):
+            return next((text for text in leaves if matches_pin(pin, str(text), key)), leaf)
+        return leaf
+
+    return map_leaves(stored, resolve)
