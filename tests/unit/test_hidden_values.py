@@ -42,6 +42,7 @@ DECIDING_MODULES = {
     "reports/preview.py",
     "reports/stack_commands.py",
     "request_approval/rejections.py",
+    "responses/page_values.py",
     "responses/rule_draft.py",
     "responses/rule_matching.py",
 }
@@ -65,7 +66,7 @@ HIDING_MODULES = {
 }
 """They call `present` or `hide`, or get a `FindingView`, which has the result."""
 QUOTING = re.compile(r"\b(format_excerpt(_pair)?|format_json|format_value|format_diff)\(")
-SHOWING = {"cli/options.py", "cli/ui/app.py", "remediation/model/items.py"}
+SHOWING = {"responses/page.py", "cli/options.py", "cli/ui/app.py", "remediation/model/items.py"}
 """The last only fills in `plain_fields`, which the copy of a plan for viewers lacks."""
 
 MODULES = {

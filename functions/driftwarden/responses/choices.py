@@ -6,14 +6,17 @@ import hashlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import Final, NamedTuple
 
 from driftwarden.aws.console import is_console_url
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.timestamps import format_optional_timestamp
 from driftwarden.core.formatting.truncate import format_json
 from driftwarden.core.managed_stacks import find_managing_tool
+from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import SourceKind
 from driftwarden.findings.model.finding import FindingState
@@ -28,6 +31,7 @@ from driftwarden.reports.stack_commands import (
     iter_rejection_steps,
 )
 from driftwarden.responses.review import NotAcceptableError, review_finding
+from driftwarden.responses.rule_matching import hides_finding
 from driftwarden.responses.selection import SelectedFinding
 from driftwarden.responses.session import ReviewSession
 from driftwarden.responses.stored import (
@@ -320,6 +324,33 @@ class StoredEdit:
         steps.append(self._commands.build_keep_step(first, *arguments, is_from_app=is_from_app))
         return ResponseChoice(steps=steps)
 
+    def offer_withdrawal(self, rules: Sequence[IgnoreRule] | None) -> ResponseChoice:
+        """Return how to withdraw what suppresses the edit, for a page that cannot preview that.
+
+        Args:
+            rules: Those of the stack's rule file, or None if it could not be read.
+        """
+        ids = [item.id for item in self.items]
+        verb = "accept" if self.suppression_kind is SuppressionKind.ACCEPTANCE else "ignore"
+        command = format_cli_command(
+            self.session.deployment_name, verb, *ids, "--withdraw", *self._commands.options
+        )
+        if steps := self._explain_other_account(command):
+            return ResponseChoice(steps=steps)
+        if self.suppression_kind is SuppressionKind.RULE and (problem := self._explain_shared_rule(rules)):
+            return ResponseChoice(steps=[NextStep(f"{problem}. To remove the rule, run", command)])
+        return ResponseChoice([Option(item.id, format_path(item.path)) for item in self.items])
+
+    def _explain_shared_rule(self, rules: Sequence[IgnoreRule] | None) -> str:
+        """Return "" if the rules that suppress the edit are known to cover only its stack."""
+        hiding = [[rule for rule in rules or () if hides_finding(rule, item)] for item in self.items]
+        if not (all(hiding) and all(item.finding for item in self.items)):
+            return "The last scan could not check which stacks the ignore rule covers"
+        for rule in chain.from_iterable(hiding):
+            if not rule.is_limited_to(self.leading.stack):
+                return f"The ignore rule applies to {rule.scope}, and an input may change only one stack"
+        return ""
+
     def _explain_other_account(self, command: str) -> list[NextStep]:
         """The acceptances and rules of a cdkd stack are in the state bucket of its own account."""
         row = self.stack.row
@@ -339,16 +370,20 @@ class StoredEdit:
 
 
 def build_edits(
-    session: ReviewSession, stack: StackView, findings: Iterable[StoredFinding], named: Sequence[str]
+    session: ReviewSession, stack: StackView, findings: Iterable[StoredFinding], named: Sequence[str] | None
 ) -> list[StoredEdit]:
-    """Group the findings of a stack into edits, and return those that have one of the `named` ids."""
+    """Group the findings of a stack into edits, and return those that have one of the `named` ids.
+
+    With None, return every edit, as if its worst finding were named.
+    """
     selected = map(_drop_outdated_report, findings)
     items = {item.id: item for item in map(SelectedFinding.from_history, selected)}
 
     edits = []
     for entry in describe_edits(map(_describe_state, items.values())):
         own = {item.id: items[item.id] for item in entry.findings}
-        if own_named := [own[finding_id] for finding_id in named if finding_id in own]:
+        ids = [entry.findings[0].id] if named is None else named
+        if own_named := [own[finding_id] for finding_id in ids if finding_id in own]:
             edits.append(StoredEdit(session, stack, entry, list(own.values()), own_named))
     return edits
 

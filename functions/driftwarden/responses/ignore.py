@@ -20,7 +20,6 @@ from driftwarden.core.model import PropertyPath
 from driftwarden.core.roles import parse_role, shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
-from driftwarden.resources.registry import get_declaration
 from driftwarden.responses.fields import require_rule_reason
 from driftwarden.responses.matches import find_matches, locate_rules
 from driftwarden.responses.proposal import (
@@ -47,6 +46,7 @@ from driftwarden.responses.rule_text import (
     format_author_rule,
     format_creator_rule,
     format_ignore_rule,
+    is_in_address_list,
     limit_rule,
 )
 from driftwarden.responses.selection import SelectedFinding
@@ -359,7 +359,7 @@ def _format_rule(
     if not limit.is_at_least(role_level or finding.severity.level):
         level = limit
     path: PropertyPath = finding.path
-    if _is_in_address_list(finding):
+    if is_in_address_list(finding):
         path = path[:1]
         change.notes.append(
             f"The finding's path contains an address, so the rule covers all of {format_path(path)}: "
@@ -379,12 +379,6 @@ def _explain_uncovered(target: SelectedFinding, role: str, limit: SeverityLevel)
         problem = f"the rule will not suppress the finding's current {tracked.level} value."
         return " ".join(filter(None, (problem, entry.author, entry.notes)))
     return ""
-
-
-def _is_in_address_list(finding: Finding) -> bool:
-    """Return whether a finding is an element of a list such as a security group's rules."""
-    declaration = get_declaration(finding.resource_type)
-    return declaration is not None and len(finding.path) > 1 and finding.path[0] in declaration.address_lists
 
 
 def _find_role_level(target: SelectedFinding, role: str) -> SeverityLevel | None:

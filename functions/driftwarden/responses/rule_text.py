@@ -19,6 +19,7 @@ from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
 from driftwarden.core.unmanaged import UNMANAGED_PATH, UNMANAGED_STACK
+from driftwarden.resources.registry import get_declaration
 from driftwarden.secrets.output.findings import strip_fingerprints
 from driftwarden.secrets.output.pins import pin_texts
 from driftwarden.secrets.output.shown import list_hidden_texts
@@ -42,8 +43,7 @@ def format_ignore_rule(
     """
     level = finding.severity.highest_level
     path = format_path(finding.path)
-    # A masked path, such as `Tags.***`, can also be that of other entries.
-    pins_value = pins_value or level.is_at_least(SeverityLevel.HIGH) or MASK in path
+    pins_value = pins_value or must_pin_value(finding)
     if stack is not None:
         scope = {"stack": glob.escape(stack), "logical_id": glob.escape(finding.logical_id)}
     elif finding.path[1:] and str(finding.path[0]).endswith("Tags") and not pins_value:
@@ -59,6 +59,18 @@ def format_ignore_rule(
     lines.append(f"max_severity = '{level}'")
     lines.append(f"reason = {_quote(reason)}")
     return lines
+
+
+def must_pin_value(finding: Finding) -> bool:
+    """Return whether a rule for anyone's edit may match only the finding's current value."""
+    # A masked path, such as `Tags.***`, can also be that of other entries.
+    return finding.severity.highest_level.is_at_least(SeverityLevel.HIGH) or MASK in format_path(finding.path)
+
+
+def is_in_address_list(finding: Finding) -> bool:
+    """Return whether a finding is an element of a list such as a security group's rules."""
+    declaration = get_declaration(finding.resource_type)
+    return declaration is not None and len(finding.path) > 1 and finding.path[0] in declaration.address_lists
 
 
 def format_author_rule(

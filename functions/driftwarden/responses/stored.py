@@ -59,7 +59,8 @@ class StoredFinding:
         """The finding in `report`. A failed or incomplete scan has none."""
         if not (self.report and self.tracked):
             return None
-        return next((item for item in self.report.findings if item.id == self.id), None)
+        finding_id = self.id  # A hash, which must not be computed again for each finding.
+        return next((item for item in self.report.findings if item.id == finding_id), None)
 
     @property
     def state_location(self) -> StateLocation | None:

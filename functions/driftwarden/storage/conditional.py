@@ -7,7 +7,7 @@ from typing import Final
 
 from driftwarden.aws.error_codes import NO_SUCH_KEY_CODES, WRITE_CONFLICT_CODES, get_error_code
 from driftwarden.core.errors import PublishError
-from driftwarden.storage.s3 import AWS_ERRORS, ReportBucket
+from driftwarden.storage.s3 import AWS_ERRORS, JSON, ReportBucket
 
 _CONCURRENT_WRITE_CODES: Final = frozenset({"ConditionalRequestConflict", "409"})
 """Another write to the key is in progress. Only a retry shows which writer won."""
@@ -16,14 +16,17 @@ _MAX_RETRIES: Final = 3
 _MAX_CONFLICTS: Final = 5
 
 
-def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | None) -> str | None:
+def put_if_unchanged(
+    bucket: ReportBucket, key: str, body: bytes, etag: str | None, content_type: str = JSON
+) -> str | None:
     """Write an object with a conditional s3:PutObject.
 
     Args:
         bucket: The reports bucket.
         key: Object key.
-        body: UTF-8 JSON.
+        body: The object's content.
         etag: Sent as `If-Match`. None requires that the object does not exist (`If-None-Match`).
+        content_type: That of the body.
 
     Returns:
         The new ETag, or None if another writer created, changed or deleted the object first.
@@ -39,7 +42,7 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
     retries = _MAX_RETRIES
     while True:
         try:
-            return bucket.put(key, body, **condition)
+            return bucket.put(key, body, content_type, **condition)
         except PublishError as error:
             code = get_error_code(error.__cause__)
             if code in _PRECONDITION_CODES:
@@ -50,7 +53,12 @@ def put_if_unchanged(bucket: ReportBucket, key: str, body: bytes, etag: str | No
 
 
 def put_or_resolve(
-    bucket: ReportBucket, key: str, body: bytes, etag: str | None, resolve: Callable[[bytes], bytes | None]
+    bucket: ReportBucket,
+    key: str,
+    body: bytes,
+    etag: str | None,
+    resolve: Callable[[bytes], bytes | None],
+    content_type: str = JSON,
 ) -> bool:
     """Write an object that another scan may have written since it was read. Return whether it was written.
 
@@ -59,15 +67,16 @@ def put_or_resolve(
     Args:
         bucket: The reports bucket.
         key: Object key.
-        body: UTF-8 JSON.
+        body: The object's content.
         etag: Of the version that was read, or None if there was none.
         resolve: Takes the other writer's body. Returns what to write in its place, or None to keep it.
+        content_type: That of the body.
 
     Raises:
         PublishError: An S3 request failed, or every write conflicted.
     """
     for _ in range(_MAX_CONFLICTS):
-        if put_if_unchanged(bucket, key, body, etag):
+        if put_if_unchanged(bucket, key, body, etag, content_type):
             return True
         try:
             stored = bucket.get(key)
@@ -84,7 +93,7 @@ def put_or_resolve(
         elif etag:
             etag = None  # It was deleted.
         else:
-            bucket.put(key, body)
+            bucket.put(key, body, content_type)
             return True
     raise PublishError(f"s3://{bucket.name}/{key} was not saved because every write conflicted.")
 

@@ -1,0 +1,191 @@
+"""Turns the responses that an edit can get into inputs for the Step Functions console.
+
+The UI has a form for each response, with a checkbox for each further value of the edit. A stored page has no
+forms, so a response gets one input with the values that the form includes, and another with all of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from driftwarden.core.findings import Finding, SuppressionKind
+from driftwarden.core.formatting.paths import format_path
+from driftwarden.core.rules.ignore_rules import IgnoreRule
+from driftwarden.core.severity import SeverityLevel
+from driftwarden.core.unmanaged import UNMANAGED_PATH
+from driftwarden.core.value_key import ValueKey
+from driftwarden.reports.stack_commands import format_gate_input
+from driftwarden.responses.choices import Option, ResponseChoice, StoredEdit
+from driftwarden.responses.inputs import SignedAction, format_input
+from driftwarden.responses.review import NotAcceptableError, review_finding
+from driftwarden.responses.rule_text import is_in_address_list, must_pin_value
+from driftwarden.wording.next_steps import NextStep
+
+_NO_KEY: Final = NextStep("The last scan could not sign an input, as the top of this page says")
+_ACCEPT_COVERS: Final = "An acceptance covers only the live value above. Any other value alerts again."
+_CRITICAL: Final = "This value is critical. It stays live, and no longer counts as an open edit."
+
+
+class Input(NamedTuple):
+    """One line of JSON.
+
+    Attributes:
+        paths: The properties that it covers, unless the edit has only one.
+        warnings: What to check before using it.
+    """
+
+    text: str
+    paths: Sequence[str] = ()
+    warnings: Sequence[str] = ()
+
+
+class Response(NamedTuple):
+    """One way to respond to an edit. Without `inputs`, its `steps` say why not, and what to do instead.
+
+    Attributes:
+        action: `accept`, `ignore`, `withdraw`, `revert` or `keep`.
+        effect: A few words beside the label.
+        scope: Sentences that say what else an input covers, and what it does not.
+    """
+
+    action: str
+    label: str
+    effect: str
+    inputs: Sequence[Input] = ()
+    steps: Sequence[NextStep] = ()
+    scope: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class EditInputs:
+    """Lists the responses to one edit. Without the `key`, only a revert has an input."""
+
+    edit: StoredEdit
+    key: ValueKey | None
+    now: datetime
+
+    def iter_responses(self) -> Iterator[Response]:
+        """Yield the responses to an open edit, in the order of the UI."""
+        choices = self.edit.choices
+        if choice := choices.get("revert"):
+            inputs = [self._describe(format_gate_input(*_list_ids(part)), part) for part in _split(choice)]
+            effect = "Restore the expected value, after approval"
+            yield Response("revert", "Revert", effect, inputs, choice.steps)
+        if choice := choices.get("accept"):
+            scope = [_ACCEPT_COVERS]
+            if self.edit.entry.level is SeverityLevel.CRITICAL:
+                scope.append(_CRITICAL)
+            response = Response("accept", "Accept", "Stop alerts until the value changes again", scope=scope)
+            yield self._add_inputs(
+                "accept", response, choice._replace(options=self._keep_acceptable(choice.options))
+            )
+        if choice := choices.get("ignore"):
+            yield from self._iter_rules(choice)
+        if choice := choices.get("keep"):
+            yield Response("keep", "Keep", "Change the template to match", steps=choice.steps)
+
+    def build_withdrawal(self, rules: Sequence[IgnoreRule] | None) -> Response:
+        """Return the response to a suppressed edit. See `StoredEdit.offer_withdrawal` for `rules`."""
+        label = "Withdraw the acceptance"
+        scope = []
+        if self.edit.suppression_kind is SuppressionKind.RULE:
+            label = "Withdraw the rule"
+            scope.append("Any other edit of this stack that the ignore rule suppresses alerts again too.")
+        response = Response("withdraw", label, "The edit alerts again, and can be reverted", scope=scope)
+        return self._add_inputs("withdraw", response, self.edit.offer_withdrawal(rules))
+
+    def _iter_rules(self, choice: ResponseChoice) -> Iterator[Response]:
+        role = self.edit.tool_role
+        ids = _list_ids(choice.options)
+        findings = [item.finding for item in self.edit.items if item.finding and item.id in ids]
+        if role and choice.options:
+            effect = f"Add an ignore rule for the edits of role {role}"
+            response = Response(
+                "ignore", "Ignore this role", effect, scope=_describe_role_rules(findings, role)
+            )
+            yield self._add_inputs("ignore", response, choice, by=role)
+        if not (choice.options and self.edit.needs_role):
+            effect = "Add an ignore rule for an edit that keeps coming back"
+            response = Response("ignore", "Ignore", effect, scope=_describe_rules(findings))
+            yield self._add_inputs("ignore", response, choice)
+
+    def _keep_acceptable(self, options: Sequence[Option]) -> list[Option]:
+        """The UI's preview would explain a refusal of a further value. An input has no preview."""
+        items = {item.id: item for item in self.edit.items}
+        kept = []
+        for option in options:
+            try:
+                review_finding(self.edit.session, replace(items[option.id], is_named=True))
+            except NotAcceptableError:
+                continue
+            kept.append(option)
+        return kept
+
+    def _add_inputs(
+        self, action: SignedAction, response: Response, choice: ResponseChoice, by: str = ""
+    ) -> Response:
+        if not choice.options:
+            return response._replace(steps=choice.steps, scope=())
+        if self.key is None:
+            return response._replace(steps=[_NO_KEY], scope=())
+        tracked = {item.id: item.stored.tracked for item in self.edit.items if item.stored.tracked}
+        inputs = []
+        for part in _split(choice):
+            findings = [tracked[option.id] for option in part]
+            text = format_input(action, self.edit.leading.stack, findings, self.key, self.now, by=by)
+            inputs.append(self._describe(text, part))
+        return response._replace(inputs=inputs, steps=choice.steps)
+
+    def _describe(self, text: str, options: Sequence[Option]) -> Input:
+        paths = [option.path for option in options] if self.edit.items[1:] else []
+        return Input(text, paths, [*dict.fromkeys(option.warning for option in options if option.warning)])
+
+
+def _split(choice: ResponseChoice) -> list[Sequence[Option]]:
+    """Return the options that a form includes by default, and then all of them if those are more."""
+    included = [option for option in choice.options if not option.is_optional]
+    parts: list[Sequence[Option]] = [included] if included else []
+    if len(included) < len(choice.options):
+        parts.append(choice.options)
+    return parts
+
+
+def _list_ids(options: Sequence[Option]) -> list[str]:
+    return [option.id for option in options]
+
+
+def _describe_rules(findings: Sequence[Finding]) -> list[str]:
+    """Say what the rules of `format_ignore_rule` cover."""
+    sentences = []
+    for finding in findings:
+        subject = "this property" if len(findings) == 1 else format_path(finding.path)
+        if must_pin_value(finding):
+            sentences.append(f"The rule covers only this value of {subject}, whenever anyone sets it.")
+        else:
+            sentences.append(
+                f"The rule also covers any later value of {subject}, whoever sets it, up to "
+                f"{finding.severity.highest_level} severity."
+            )
+    return [*sentences, "It applies only to this resource, in this stack."]
+
+
+def _describe_role_rules(findings: Sequence[Finding], role: str) -> list[str]:
+    """Say what the rules of `format_author_rule` and `format_creator_rule` cover."""
+    if findings[0].path == (UNMANAGED_PATH,):
+        return [
+            f"The rule also covers whatever role {role} creates in this account and region, unless that is "
+            "critical."
+        ]
+    sentences = []
+    for finding in findings:
+        subject = "any later value of this property"
+        if is_in_address_list(finding):
+            subject = f"any entry of {format_path(finding.path[:1])}"
+        elif findings[1:]:
+            subject = f"any later value of {format_path(finding.path)}"
+        level = max(finding.severity.highest_level, SeverityLevel.HIGH, key=lambda level: level.rank)
+        sentences.append(f"The rule also covers {subject} that role {role} sets, up to {level} severity.")
+    return [*dict.fromkeys(sentences), "Anyone else's edit still alerts."]
