@@ -48,6 +48,12 @@ def list_cards(page: str) -> dict[str, str]:
     return {get_text(re.findall("<h2>.*?</h2>", card)[0]): card for card in cards}
 
 
+def test_links_each_stacks_page_that_is_stored() -> None:
+    cards = list_cards(render(make_stack("Shop", page_key="values/shop.html"), make_stack("Blog")))
+    assert '<a class="more" href="#values/shop.html">See values and respond' in cards["Shop"]
+    assert "See values" not in cards["Blog"]
+
+
 def test_is_self_contained_and_accessible(report: FleetReport) -> None:
     page = ParsedPage(render_status_page(report, "#{}".format).decode())
     assert_strict_csp(page)

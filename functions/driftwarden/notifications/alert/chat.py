@@ -17,7 +17,7 @@ from driftwarden.core.stacks import StackId
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.render import build_attributes
-from driftwarden.notifications.alert.text import format_body, format_short_body, format_steps
+from driftwarden.notifications.alert.text import format_body, format_short_body, format_steps, list_actions
 
 MAX_DESCRIPTION_LENGTH: Final = 8_000
 MAX_STEP_LENGTH: Final = 350
@@ -35,12 +35,12 @@ def build_chat_message(document: AlertDocument) -> str:
     """Render an alert as custom notification JSON. Messages about the same stack share a thread."""
     title = _escape(document.subject)
     # A revert command with many ids is too long for a step. It goes above the entries, which may be cut.
-    long_commands = _list_long_steps(document.next_steps)
+    long_commands = _list_long_steps(list_actions(document))
     # A note takes its place in the list. Otherwise a riskier revert would look like the first choice.
     moved = dict.fromkeys(long_commands, _MOVED)
     while len(_escape("".join(long_commands))) > _MAX_COMMANDS_LENGTH:
         moved[long_commands.pop()] = _OMITTED
-    steps = dict.fromkeys(moved.get(step, step) for step in format_steps(document))
+    steps = dict.fromkeys(part for step in format_steps(document) for part in _split(moved.get(step, step)))
     text = "\n".join([*long_commands, *format_body(document)])
     if len(_escape(text)) > _MAX_BLOCK_LENGTH:
         text = "\n".join([*long_commands, *format_short_body(document)])
@@ -48,7 +48,7 @@ def build_chat_message(document: AlertDocument) -> str:
         "textType": "client-markdown",
         "title": title,
         "description": _format_block(text, "Run `driftwarden status` for the rest."),
-        "nextSteps": [step for step in map(_escape, steps) if len(step) <= MAX_STEP_LENGTH],
+        "nextSteps": [_escape(step) for step in steps if not _is_long(step)],
         "keywords": [word for word in (document.kind, document.change, document.severity) if word],
     }
     resources = list(dict.fromkeys(finding.logical_id for finding in document.findings))
@@ -67,10 +67,24 @@ def build_chat_message(document: AlertDocument) -> str:
     return dumps({"version": "1.0", "source": "custom", "content": content, "metadata": metadata}).decode()
 
 
+def _is_long(step: str) -> bool:
+    return len(_escape(step)) > MAX_STEP_LENGTH
+
+
+def _split(step: str) -> list[str]:
+    """Give the console's JSON input a step of its own, if it does not fit beside its link."""
+    if step.endswith("}") and _is_long(step):
+        link, brace, rest = step.rpartition("{")
+        return [link.rstrip(), brace + rest]
+    return [step]
+
+
 def _list_long_steps(steps: Sequence[str]) -> list[str]:
-    """The console's JSON input takes its command along, so that it stays below that command's label."""
-    long = {position for position, step in enumerate(steps) if len(_escape(step)) > MAX_STEP_LENGTH}
-    long |= {position - 1 for position in long if steps[position].endswith("}")}
+    """The console's JSON input and its command move together, so that it stays below the caution."""
+    long = {position for position, step in enumerate(steps) if any(map(_is_long, _split(step)))}
+    for position, step in enumerate(steps):
+        if step.endswith("}") and long & {position - 1, position}:
+            long |= {position - 1, position}
     return [step for position, step in enumerate(steps) if position in long]
 
 

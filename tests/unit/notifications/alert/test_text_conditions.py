@@ -230,7 +230,7 @@ def test_values_are_omitted_only_if_the_title_has_them_exactly(live: str, is_sho
 def test_links_to_aws(level: SeverityLevel, path: str, url: str, labels: list[str]) -> None:
     finding = make_finding(path=path, console_url=url, status=set_author(url=url))
     lines = format_steps(make_document(findings=[finding], leading_finding="f1", severity=level))
-    assert [line.partition(" (")[0] for line in lines] == labels
+    assert [line.partition(":")[0].partition(" (")[0] for line in lines] == labels
 
 
 @pytest.mark.parametrize(("level", "drift"), [(None, "drift"), (HIGH, "high drift")])
@@ -245,6 +245,7 @@ def test_gap_says_what_could_be_missed(level: SeverityLevel | None, drift: str) 
         ({}, []),
         ({"link": "url", "report": AlertReport()}, ["Report: url"]),
         ({"report": AlertReport(problem="Denied.")}, ["Report: not stored. Denied."]),
+        ({"link": "url", "respond_link": "page"}, ["See values and respond (choose Open): page"]),
     ],
 )
 def test_link_to_the_report(fields: dict[str, Any], expected: list[str]) -> None:
