@@ -124,12 +124,15 @@ def _describe_result(
 ) -> Iterator[str]:
     names = join_names([item.location for item in proposal.findings], _MAX_NAMED_FINDINGS)
     subject = f"{names} in stack {session.stack.description}"
-    until = f", until the end of {request.last_day} (UTC)" if request.last_day else ", with no expiry"
+    until = ", with no expiry"
+    if request.last_day:
+        until = f", until the end of {request.last_day} (UTC)"
     if request.action == "accept":
         yield f"Accepted the reviewed value of {subject}{until}. Any other value will alert again."
     elif request.action == "ignore":
-        author = f"role {request.by}" if request.by else "anyone"
-        yield f"Added an ignore rule for {subject}{until}. It also covers later edits of it by {author}."
+        yield f"Added an ignore rule for {subject}{until}."
+        if request.by:
+            yield f"It covers only the edits of role {request.by}."
     else:
         yield f"Withdrew the acceptance or ignore rule of {subject}."
     yield from map(to_sentence, (*result.notes, *proposal.warnings, *session.out.warnings))

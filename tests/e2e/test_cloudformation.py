@@ -10,6 +10,7 @@ import pytest
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.orders import ORDERS, PARTNER_SECRET, deploy_orders, get_variables, set_variables
 from scripts.emulator.server import Emulator
+from tests.support.e2e.email_only import respond_from_email
 from tests.support.e2e.fleet import run_fleet
 from tests.support.e2e.gate import GateDriver
 
@@ -54,6 +55,10 @@ def test_update_is_quiet_and_an_edit_is_reverted_after_approval(gate: GateDriver
         gate.dump_histories(),
     ]
     assert PARTNER_SECRET not in "".join([*outputs, *(item.raw for item in gate.notifications)])
+
+
+def test_on_call_responds_with_only_the_email(gate: GateDriver) -> None:
+    respond_from_email(gate, ORDERS, "order-worker", lambda: gate.deployment.scan(ORDERS))
 
 
 def test_scanner_uses_a_value_accepted_in_the_cli(gate: GateDriver) -> None:

@@ -9,11 +9,13 @@ from urllib.parse import urlencode
 
 import pytest
 
+from scripts.demo.sample_stack import SampleStack
 from scripts.emulator.deployment import Deployment
 from scripts.emulator.edits import EDITS
 from scripts.emulator.sample_stacks import DATABASE_PASSWORD, SampleStacks
 from scripts.emulator.server import ACCOUNT, REGION, Emulator
 from tests.support.e2e.change_events import build_change_event, send_change_event
+from tests.support.e2e.email_only import respond_from_email
 from tests.support.e2e.emergency import (
     OTHER_DEPLOYMENT,
     assert_doctor_fails,
@@ -71,7 +73,7 @@ revert = true
 [[fleets]]
 name = "hub"
 regions = ["{REGION}"]
-include = ["Billing", "Mail"]
+include = ["Billing", "Mail", "Payments"]
 revert = true
 
 [[fleets]]
@@ -86,6 +88,19 @@ revert_units = ["PRODUCTION_UNIT"]
 BILLING: Final = (
     "Resources: {Queue: {Type: 'AWS::SQS::Queue', Properties: {QueueName: bills, DelaySeconds: 1}}}"
 )
+PAYMENTS: Final = f"""
+Resources:
+  Checkout:
+    Type: AWS::Lambda::Function
+    Properties:
+      FunctionName: checkout
+      Runtime: python3.14
+      Handler: index.handler
+      Role: arn:aws:iam::{ACCOUNT}:role/checkout
+      MemorySize: 256
+      Code: {{ZipFile: "def handler(event, context): pass"}}
+      Environment: {{Variables: {{STAGE: prod}}}}
+"""
 
 
 @pytest.fixture(scope="module")
@@ -245,6 +260,15 @@ def test_edits_are_reverted_accepted_and_ignored_in_a_browser(gate: GateDriver) 
     """This must precede `record_calls`, which gives each edit a second author."""
     with launch_browser() as browser:
         respond_in_browser(gate, gate.emulator.for_account(MEMBER), browser)
+
+
+def test_on_call_responds_to_an_alert_of_a_fleet_with_only_the_email(gate: GateDriver) -> None:
+    """This must precede `record_calls` too."""
+    template = gate.emulator.folder / "payments.yaml"
+    template.write_text(PAYMENTS)
+    SampleStack("Payments", gate.emulator.client).create(template)
+    run_fleet(gate.emulator, "hub")
+    respond_from_email(gate, "Payments", "checkout", lambda: run_fleet(gate.emulator, "hub"))
 
 
 def test_edit_in_another_region_is_alerted_by_the_next_run_without_a_trail_or_an_event(

@@ -12,10 +12,10 @@ import re
 from typing import Final
 from urllib.parse import quote, unquote
 
-from driftwarden.core.formatting.sanitize import escape_controls
+from driftwarden.core.formatting.truncate import quote_text
 
 _AUTHOR: Final = re.compile(
-    r"arn:[a-z-]+:states:[a-z0-9-]+:\d{12}:execution:[\w.%~:-]+/([\w.%~@-]+)", re.ASCII
+    r"arn:[a-z-]+:states:[a-z0-9-]+:\d{12}:execution:[\w-]+:([\w.%~-]+)/([\w.%~@-]+)", re.ASCII
 )
 _MAX_LENGTH: Final = 700
 """That of an author in a rule file, where it must also be ASCII without spaces."""
@@ -26,6 +26,10 @@ def format_response_author(execution_arn: str, name: str) -> str:
     return f"{quote(execution_arn, safe=':')}/{quote(name, safe='@', errors='replace')}"[:_MAX_LENGTH]
 
 
-def shorten_response_authors(text: str) -> str:
-    """Replace each such author by a name such as `Ann Lee (self-reported)`."""
-    return _AUTHOR.sub(lambda author: f"{escape_controls(unquote(author[1]))} (self-reported)", text)
+def name_response_authors(text: str) -> str:
+    """Replace each such author by a name such as `"Ann Lee" (self-reported, execution 4f1c)`."""
+
+    def name(author: re.Match[str]) -> str:
+        return f"{quote_text(unquote(author[2]))} (self-reported, execution {author[1]})"
+
+    return _AUTHOR.sub(name, text)

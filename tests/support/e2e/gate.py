@@ -177,8 +177,9 @@ class GateDriver:
         """Return all execution histories as one string."""
         client = self.emulator.client("stepfunctions")
         texts = []
-        for name in ("RevertStateMachineArn", "RunStateMachineArn", "DecideStateMachineArn"):
-            found = client.list_executions(stateMachineArn=self.deployment.outputs[name])["executions"]
+        for name in ("Revert", "Run", "Decide", "Respond"):
+            machine = self.deployment.outputs[f"{name}StateMachineArn"]
+            found = client.list_executions(stateMachineArn=machine)["executions"]
             for execution in found:
                 arn = execution["executionArn"]
                 texts.append(json.dumps(client.describe_execution(executionArn=arn), default=str))

@@ -38,7 +38,7 @@ class Person:
 
     @classmethod
     def create(cls, gate: GateDriver, policy: str, user: str = "") -> Person:
-        """Create a user with the policy `Viewer`, `Responder`, `Requester` or `Approver`."""
+        """Create a user with a shipped policy, such as `Viewer`."""
         name = user or policy
         iam = gate.emulator.client("iam")
         iam.create_user(UserName=name)
