@@ -1,7 +1,8 @@
 """Turns the responses that an edit can get into inputs for the Step Functions console.
 
 The UI has a form for each response, with a checkbox for each further value of the edit. A stored page has no
-forms, so a response gets one input with the values that the form includes, and another with all of them.
+forms, so a response gets one input with the values that the form includes, and another with all of them. A
+token names its findings, so the first further values also get a signed input each.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from driftwarden.responses.review import NotAcceptableError, review_finding
 from driftwarden.responses.rule_text import is_in_address_list, must_pin_value
 from driftwarden.wording.next_steps import NextStep
 
+_MAX_SINGLE_INPUTS: Final = 4
 _NO_KEY: Final = NextStep("The last scan could not sign an input, as the top of this page says")
 _ACCEPT_COVERS: Final = "An acceptance covers only the live value above. Any other value alerts again."
 _CRITICAL: Final = "This value is critical. It stays live, and no longer counts as an open edit."
@@ -75,10 +77,8 @@ class EditInputs:
             effect = "Restore the expected value, after approval"
             yield Response("revert", "Revert", effect, inputs, choice.steps)
         if choice := choices.get("accept"):
-            scope = [_ACCEPT_COVERS]
-            if self.edit.entry.level is SeverityLevel.CRITICAL:
-                scope.append(_CRITICAL)
-            response = Response("accept", "Accept", "Stop alerts until the value changes again", scope=scope)
+            effect = "Stop alerts until the value changes again"
+            response = Response("accept", "Accept", effect, scope=[_ACCEPT_COVERS])
             yield self._add_inputs(
                 "accept", response, choice._replace(options=self._keep_acceptable(choice.options))
             )
@@ -113,7 +113,7 @@ class EditInputs:
             yield self._add_inputs("ignore", response, choice)
 
     def _keep_acceptable(self, options: Sequence[Option]) -> list[Option]:
-        """The UI's preview would explain a refusal of a further value. An input has no preview."""
+        """Drop the values that would be refused, and warn of critical ones. The UI's preview does that."""
         items = {item.id: item for item in self.edit.items}
         kept = []
         for option in options:
@@ -121,7 +121,8 @@ class EditInputs:
                 review_finding(self.edit.session, replace(items[option.id], is_named=True))
             except NotAcceptableError:
                 continue
-            kept.append(option)
+            is_critical = items[option.id].level is SeverityLevel.CRITICAL
+            kept.append(option._replace(warning=_CRITICAL) if is_critical else option)
         return kept
 
     def _add_inputs(
@@ -133,7 +134,7 @@ class EditInputs:
             return response._replace(steps=[_NO_KEY], scope=())
         tracked = {item.id: item.stored.tracked for item in self.edit.items if item.stored.tracked}
         inputs = []
-        for part in _split(choice):
+        for part in _split(choice, alone=_MAX_SINGLE_INPUTS):
             findings = [tracked[option.id] for option in part]
             text = format_input(action, self.edit.leading.stack, findings, self.key, self.now, by=by)
             inputs.append(self._describe(text, part))
@@ -144,11 +145,12 @@ class EditInputs:
         return Input(text, paths, [*dict.fromkeys(option.warning for option in options if option.warning)])
 
 
-def _split(choice: ResponseChoice) -> list[Sequence[Option]]:
-    """Return the options that a form includes by default, and then all of them if those are more."""
+def _split(choice: ResponseChoice, alone: int = 0) -> list[Sequence[Option]]:
+    """Return the options that a form includes by default, up to `alone` others one by one, and then all."""
     included = [option for option in choice.options if not option.is_optional]
     parts: list[Sequence[Option]] = [included] if included else []
-    if len(included) < len(choice.options):
+    parts += [[option] for option in choice.options if option.is_optional][:alone]
+    if choice.options and choice.options not in parts:
         parts.append(choice.options)
     return parts
 

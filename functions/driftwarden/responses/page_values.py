@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -82,7 +83,10 @@ def load_page_findings(
     shown_suppressed = _select_live(suppressed, _MAX_OTHERS)
     shown_closed = _select_closed(closed)
 
-    document = scan.document
+    # As in the stored report, which a response reads. With evidence, a changed masked value is refused.
+    document = copy_with(
+        scan.document, findings=[replace(item, evidence=None) for item in scan.document.findings]
+    )
     reported = {finding.id: finding for finding in document.findings}
     reports = {
         item.key: document

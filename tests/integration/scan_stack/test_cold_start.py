@@ -23,6 +23,7 @@ EAGER_MODULES: Final = {
 }
 LAZY_MODULES: Final = {
     "driftwarden.notifications.alert.message": "most scans send no alert",
+    "driftwarden.responses": "most stacks have no page",
     "driftwarden.cli": "the scanner does not use the CLI",
     "driftwarden.notifications.sinks.base": "most stacks have no sinks",
     "driftwarden.remediation.permissions.actions": "a scan derives no IAM policy",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import json
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -16,10 +17,11 @@ from driftwarden.core.value_key import ValueKey
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.responses.inputs import InputScope, has_shown_values, verify_token
 from runtime.function import logger
+from scan_stack.context import ScanContext, create_context
 from tests.support import clock
 from tests.support.memory import commands
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
-from tests.support.memory.fixtures import memory_environment
+from tests.support.memory.fixtures import memory_environment, stack
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.tool_estate import (
     REGION,
@@ -28,10 +30,12 @@ from tests.support.memory.tool_estate import (
     build_queue,
     build_role,
 )
+from tests.support.memory.unmanaged import CreationFleet
+from tests.support.memory.watched_stack import WatchedStack
 from tests.support.reports.stack_page import StackPage
 from tests.support.scan.cloudtrail_records import build_record, build_role_session
 
-__all__ = ["memory_environment"]
+__all__ = ["memory_environment", "stack"]
 
 PATH = f"{ACCOUNT}/{REGION}/cfn.Shop"
 PAGE = f"values/reports/{PATH}/respond.html"
@@ -178,10 +182,54 @@ def test_page_says_what_each_response_covers(shop: Shop) -> None:
     assert "also covers any later value of this property, whoever sets it, up to medium" in text
 
 
+def test_each_value_of_an_edit_can_be_accepted_alone_or_with_the_other(shop: Shop) -> None:
+    shop.deploy(Till=build_function(SENDER="Plum team"))
+    shop.account.get("Shop", "Till")["Environment"]["Variables"].update(UPSTREAM="Pear a", SENDER="Pear b")
+    shop.scan()
+    first, second, both = (fields["findings"] for fields in shop.page.list_inputs("accept"))
+    assert first + second == both
+    assert set(both) == shop.history.findings_by_id.keys()
+
+
+def test_masked_value_that_changed_again_can_be_accepted_from_its_alert(shop: Shop) -> None:
+    for password in ("maple-lantern-4471", "maple-lantern-9032"):
+        shop.set_variable(f"postgres://shop:{password}@db.example.com/shop")
+        assert shop.scan()
+        assert "accept" in shop.page.actions
+    assert shop.history.open_findings[0].timeline.is_changed_again
+
+
+@pytest.mark.parametrize(
+    ("deployment_account", "actions"), [(ACCOUNT, ["accept", "ignore", "scan"]), ("210987654321", ["scan"])]
+)
+def test_cdkd_stack_of_another_account_gets_only_commands(
+    stack: WatchedStack, monkeypatch: pytest.MonkeyPatch, deployment_account: str, actions: list[str]
+) -> None:
+    monkeypatch.setenv("ALERTS_TOPIC_ARN", f"arn:aws:sns:{REGION}:{deployment_account}:alerts")
+    stack.live["Queue"] = 90
+    stack.scan()
+    page = StackPage(stack.objects[f"values/reports/{ACCOUNT}/{REGION}/Shop/respond.html"])
+    assert page.actions == actions
+    assert ("--role-arn ROLE_ARN" in page.text) == (deployment_account != ACCOUNT)
+
+
+def test_unmanaged_resources_of_a_fleet_have_a_page(monkeypatch: pytest.MonkeyPatch) -> None:
+    fleet = CreationFleet(monkeypatch)
+    fleet.create_queue("scratch", build_role_session("Release", ACCOUNT))
+    fleet.run_hours()
+    (body,) = [body for key, body in fleet.account.objects.items() if key.endswith("/respond.html")]
+    page = StackPage(body)
+    assert fleet.history.has_page
+    assert "accept" in page.actions
+    assert "revert" not in page.actions
+    assert "whatever role Release creates in this account and region" in page.text
+
+
 def test_critical_edit_has_no_input_that_ignores_it(shop: Shop) -> None:
     shop.account.get("Shop", "Worker")["ManagedPolicyArns"] = [ADMIN]
     shop.scan()
     assert shop.page.actions == ["revert", "accept", "scan"]
+    assert "This value is critical. It stays live" in shop.page.text
     assert "An ignore rule is seldom right for a critical edit" in shop.page.text
 
 
@@ -311,7 +359,7 @@ def test_deleted_stack_keeps_its_values_but_offers_nothing(shop: Shop) -> None:
     assert shop.page.inputs == []
 
 
-def test_page_of_a_later_scan_stays(shop: Shop) -> None:
+def test_page_of_a_later_scan_stays(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     """The later scan has written its page, after the earlier one had saved the history."""
     shop.set_variable("Plum first")
     shop.scan()
@@ -327,12 +375,33 @@ def test_page_of_a_later_scan_stays(shop: Shop) -> None:
         return call(operation, request)
 
     call = shop.account.call
-    shop.account.call = finish_late  # type: ignore[method-assign]
+    monkeypatch.setattr(shop.account, "call", finish_late)
     clock.freeze(later_time - timedelta(minutes=5))
     shop.set_variable("Plum first")
     shop.scan(hours=0)
     assert PAGE in shop.list_keys("GetObject")
     assert shop.account.objects[PAGE] == later
+
+
+@pytest.mark.parametrize(("seconds", "has_page"), [(30, True), (90, False)])
+def test_overtaken_scan_writes_no_page(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, seconds: int, has_page: bool
+) -> None:
+    """If only the earlier scan saw an edit, the page lacks it, so no alert may link to the page."""
+    shop.set_variable("Plum new")
+    shop.scan()
+    later = shop.account.objects[PAGE]
+    started = datetime.now(UTC) - timedelta(minutes=1)
+
+    def start_earlier(*arguments: Any) -> ScanContext:
+        context = create_context(*arguments)
+        return replace(context, metadata=replace(context.metadata, started=started))
+
+    monkeypatch.setattr("scan_stack.run.create_context", start_earlier)
+    shop.account.get("Shop", "Orders")["VisibilityTimeout"] = seconds
+    shop.scan(hours=0.01)
+    assert shop.account.objects[PAGE] == later
+    assert shop.history.has_page == has_page
 
 
 @pytest.mark.parametrize("fault", ["GetObject", "PutObject"])
