@@ -20,7 +20,7 @@ from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.deployment.lookup import Deployment, FleetScanTarget, describe_deployment
 from driftwarden.deployment.scanners import find_stack_scanner, invoke_scanner
 from driftwarden.deployment.watched import WatchedStacks
-from driftwarden.gate.client import PlanStatus
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.reports.document import ScanReport
 from driftwarden.storage.latest import load_latest_report
 from driftwarden_cdk.config.models import load_config

@@ -66,7 +66,13 @@ HIDING_MODULES = {
 }
 """They call `present` or `hide`, or get a `FindingView`, which has the result."""
 QUOTING = re.compile(r"\b(format_excerpt(_pair)?|format_json|format_value|format_diff)\(")
-SHOWING = {"responses/page.py", "cli/options.py", "cli/ui/app.py", "remediation/model/items.py"}
+SHOWING = {
+    "responses/page.py",
+    "pages/request.py",
+    "cli/options.py",
+    "cli/ui/app.py",
+    "remediation/model/items.py",
+}
 """The last only fills in `plain_fields`, which the copy of a plan for viewers lacks."""
 
 MODULES = {

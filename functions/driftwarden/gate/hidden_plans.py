@@ -7,10 +7,15 @@ a hash of its content, so the whole plan also gets a `salt`, without which nobod
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from typing import Any, Final
 
 from driftwarden.core.errors import UsageError
+from driftwarden.core.formatting.truncate import format_json
+from driftwarden.core.showing import HIDDEN
 from driftwarden.gate.documents import PlanDocument, shorten_id
+from driftwarden.remediation.model.plan import PlanContent
+from driftwarden.wording.hidden_values import has_showable_value
 
 _OMITTED: Final = frozenset({"plainFields", "writtenHash", "driftHashes", "linkedHashes", "salt"})
 _VALUES: Final = frozenset({"from", "to"})
@@ -31,6 +36,25 @@ def require_whole_plan(document: PlanDocument) -> None:
             f"Plan {shorten_id(document.plan_id)} ({document.plan.stack}) was not approved, because you may "
             "not read its hidden values, and so cannot check it against its id. Use the approver policy."
         )
+
+
+def hides_values(plan: PlanContent) -> bool:
+    """Return whether an email hides a value that the plan changes."""
+    return any(HIDDEN in line for line, _ in _iter_changes(plan))
+
+
+def has_showable_write(plan: PlanContent) -> bool:
+    """Return whether a `[[show]]` entry would publish a hidden value that the plan changes."""
+    return any(has_showable_value([line], physical_id) for line, physical_id in _iter_changes(plan))
+
+
+def _iter_changes(plan: PlanContent) -> Iterator[tuple[str, str]]:
+    """Yield a line for each change that may have hidden text, with the physical id of its resource."""
+    for entry in (*plan.resources, *plan.removals):
+        for item in entry.writes:
+            lines = list(item.fields or [f"{item.path}: {format_json(item.shown)}"])
+            lines += [f"{change.path}: {format_json(change.shown)}" for change in item.dependents]
+            yield from ((line, entry.physical_id) for line in lines)
 
 
 def _hide(node: Any) -> Any:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 
 from driftwarden.core.stacks import StackRef
-from driftwarden.storage.keys import OUTCOMES, encode_segment
+from driftwarden.storage.keys import OUTCOMES, REQUEST_PAGES, encode_segment
 
 
 def build_plan_key(ref: StackRef, plan_id: str) -> str:
@@ -56,6 +56,11 @@ def build_verification_key(ref: StackRef, plan_id: str, number: int) -> str:
 def build_outcome_key(ref: StackRef, run: str) -> str:
     """Return the key of the outcome of a run, given its id or the result of `build_request_name`."""
     return f"{OUTCOMES}{_build_stack_path(ref)}/{encode_segment(run)}.json"
+
+
+def build_page_key(plan_id: str, number: int) -> str:
+    """Return the key of a run's page. It has hidden values, so viewers and requesters cannot read it."""
+    return f"{REQUEST_PAGES}{encode_segment(build_run_id(plan_id, number))}.html"
 
 
 def build_request_name(execution: str) -> str:

@@ -105,7 +105,7 @@ class ApprovalWorkflow(Construct):
         self._grant_use(shared.users.viewers)
         self._grant_use(shared.users.responders, approval_iam.build_request_statement(self._arns))
         self._grant_use(self.requesters, approval_iam.build_request_statement(self._arns))
-        self._grant_use(self.approvers, approval_iam.build_approve_statement(self._arns))
+        self._grant_use(self.approvers, *approval_iam.build_approve_statements(self._arns))
 
         self._protect_audit_records()
         GateAlarms(self, "Alarms", run=self.run, decide=self.decide, shared=shared)
@@ -320,6 +320,7 @@ class ApprovalWorkflow(Construct):
             "approvals": self.requester,
             "outcomes": self.requester,
             "events/gate": self.requester,
+            approval_iam.PAGES: self.requester,
             "decisions": self.recorder,
             "results": self.executor,
         }
@@ -340,7 +341,7 @@ class ApprovalWorkflow(Construct):
                 self.requester,
                 ("approvals", "outcomes", "plans", "decisions", "results", "verifications", "findings"),
             ),
-            (self.requester, ("events/gate",)),
+            (self.requester, ("events/gate", approval_iam.PAGES)),
             (self.recorder, ("approvals", "plans", "decisions", "findings")),
             (self.executor, ("plans", "snapshots", "decisions", "results", "findings")),
         ):

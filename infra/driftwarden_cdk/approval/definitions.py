@@ -147,7 +147,8 @@ def build_run_definition(
 def build_decide_definition(functions: WorkflowTargets) -> dict[str, Any]:
     """Build the state machine that records the decision given as its execution input."""
     return {
-        "Comment": "Start with {planId, number, decision} from the email. You can add decidedBy and reason.",
+        "Comment": "Start with {planId, number, decision} from the email or the plan's page. You can add "
+        "decidedBy and reason.",
         "StartAt": "RecordDecision",
         "States": {"RecordDecision": {**_build_decision_task(functions, "decide"), "End": True}},
     }

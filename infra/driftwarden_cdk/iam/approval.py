@@ -9,7 +9,7 @@ import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 
 from driftwarden.core.stacks import SourceKind
-from driftwarden.storage.keys import LATEST, VALUE_KEY
+from driftwarden.storage.keys import LATEST, REQUEST_PAGES, VALUE_KEY
 
 from ..config.defaults import DeploymentDefaults
 from ..config.tables import StackTable, WatchedStack
@@ -34,6 +34,8 @@ PARENTS_JUSTIFICATION = {"ListParents": "Any account of the organization can be 
 
 PLANS = ("plans", "values/plans")
 """The prefixes of the plans that viewers read, and of the whole plans that have free text."""
+PAGES = REQUEST_PAGES.removesuffix("/")
+"""The prefix of the requests' pages, which have the hidden values and the inputs to decide."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,8 +104,11 @@ def allow_report_listing(bucket_arn: str) -> iam.PolicyStatement:
 def build_requester_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow the notification function to store outcomes and requests, but not to read task tokens."""
     yield _allow_caller_lookup()
-    yield _allow(["s3:PutObject"], arns.get_document_arns("approvals", "outcomes", "events/gate"))
+    yield _allow(["s3:PutObject"], arns.get_document_arns("approvals", "outcomes", "events/gate", PAGES))
     yield _allow(["s3:GetObject"], arns.get_document_arns(*PLANS, "decisions", "results", "verifications"))
+    # To renew the pages of waiting requests, without replacing an outcome.
+    yield _allow(["states:ListExecutions"], [arns.run])
+    yield _allow(["s3:GetObject"], arns.get_document_arns("outcomes"))
     # To mark findings as reverted in the history.
     yield _allow(["s3:GetObject", "s3:PutObject"], arns.get_document_arns("findings"))
     yield from _allow_execution_verification(arns, arns.revert_executions, arns.run_executions)
@@ -295,9 +300,15 @@ def build_request_statement(arns: GateArns) -> iam.PolicyStatement:
     return _allow(["states:StartExecution"], [arns.revert])
 
 
-def build_approve_statement(arns: GateArns) -> iam.PolicyStatement:
+def build_approve_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     """Allow approving or rejecting a revert."""
-    return _allow(["states:StartExecution"], [arns.decide])
+    yield _allow(["states:StartExecution"], [arns.decide])
+    # Only for the S3 console. We found no list of the calls that it makes for an object's page.
+    yield iam.PolicyStatement(
+        actions=["s3:ListBucket"],
+        resources=[arns.reports],
+        conditions={"StringLike": {"s3:prefix": [f"{REQUEST_PAGES}*"]}},
+    )
 
 
 def _allow(actions: list[str], resources: list[str]) -> iam.PolicyStatement:

@@ -11,7 +11,7 @@ from aws_cdk import aws_kms as kms
 from aws_cdk import aws_s3 as s3
 from constructs import Construct
 
-from driftwarden.storage.keys import EVENTS, PAGES, REPORT_VALUES, REPORTS, RUNS
+from driftwarden.storage.keys import EVENTS, PAGES, REPORT_VALUES, REPORTS, REQUEST_PAGES, RUNS
 
 from ..iam.nag import suppress_findings
 
@@ -131,6 +131,7 @@ def _build_lifecycle_rules(days: int) -> list[s3.LifecycleRule]:
     return [
         s3.LifecycleRule(id="reports", prefix=REPORTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="values", prefix=REPORT_VALUES, expiration=cdk.Duration.days(days)),
+        s3.LifecycleRule(id="requests", prefix=REQUEST_PAGES, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="pages", prefix=PAGES, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="events", prefix=EVENTS, expiration=cdk.Duration.days(days)),
         s3.LifecycleRule(id="runs", prefix=RUNS, expiration=cdk.Duration.days(min(days, _RUN_DAYS))),

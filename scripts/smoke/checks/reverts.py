@@ -13,7 +13,8 @@ from typing import Any, Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import DriftwardenError, GateError
-from driftwarden.gate.client import ApprovalClient, PlanStatus
+from driftwarden.gate.client import ApprovalClient
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.remediation.model.status import RevertStatus
 from scripts.demo.walkthrough import CheckFailed, format_message
 from scripts.polling import poll, retry

@@ -13,7 +13,7 @@ from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import PlanMismatch, UnknownPlan
 from driftwarden.core.showing import showing_values
 from driftwarden.gate.audit_store import AuditStore
-from driftwarden.gate.client import PlanStatus
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.gate.status_text import render_plan_status, serialize_plan_status
 from driftwarden.storage.s3 import ReportBucket
 from tests.support.gate.cloud import Cloud

@@ -122,6 +122,7 @@ def test_latest_report_never_expires(example: SynthesizedApp) -> None:
     assert [r.get("Prefix") for r in rules if "ExpirationInDays" in r] == [
         "reports/",
         "values/reports/",
+        "values/requests/",
         "pages/",
         "events/",
         "runs/",

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+from bs4 import BeautifulSoup
 
 from tests.support.gate.harness import GateHarness
 
@@ -46,6 +50,18 @@ def capture(gate: GateHarness, **observed: Any) -> None:
 def get_last_email(gate: GateHarness) -> tuple[str, str]:
     *_, request = (arguments for operation, arguments in gate.calls.recorded if operation == "Publish")
     return request["Subject"], json.loads(request["Message"])["email"]
+
+
+def open_page(gate: GateHarness, email: str) -> BeautifulSoup:
+    """Follow the link of an approval request to its page."""
+    (link,) = re.findall(r"\(choose Open\): (\S+)", email)
+    (key,) = parse_qs(urlsplit(link).query)["prefix"]
+    return BeautifulSoup(gate.harness.body(key), "html.parser")
+
+
+def read_inputs(page: BeautifulSoup) -> dict[str, Any]:
+    """Return the inputs that a page offers, by their action."""
+    return {str(item["data-action"]): json.loads(item.text) for item in page.select("pre.input")}
 
 
 def count_plan_lines(email: str) -> int:

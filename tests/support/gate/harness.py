@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from datetime import datetime
@@ -220,6 +221,8 @@ class GateHarness:
         next_run = {**plan, "number": number, "name": build_run_name(plan["stack"], plan["planId"], number)}
         decisions = {name: item | {"number": number} for name, item in plan["review"]["decisions"].items()}
         next_run["review"] = plan["review"] | {"decisions": decisions}
+        if page := plan["review"].get("planPage"):
+            next_run["review"]["planPage"] = re.sub(r"-\d+\.html", f"-{number}.html", page)
         execution = self.request({"stack": "Shop", "region": "us-east-1", "reason": "undo"})
         self._open(execution, next_run)
         return next_run

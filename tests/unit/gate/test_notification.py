@@ -71,7 +71,7 @@ class TestApprovalNotification:
                 }
             ),
             f"#/statemachines/view/{links.decide}",
-            links.document.console_url,
+            f"&prefix=values%2Frequests%2F{plan.plan_id}-1.html",
         ):
             assert part in text
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from driftwarden.gate.client import PlanStatus, RequestSummary
+from driftwarden.gate.plan_status import PlanStatus, RequestSummary
 from driftwarden.gate.status_text import (
     render_plan_status,
     render_requests,

@@ -171,13 +171,14 @@ class ApprovalMessage(_RunMessage):
     """A plan waits for a decision.
 
     `omitted` counts the entries of each list that did not fit, and `hidden` the warnings that did not.
-    `requestedBy` is self-reported.
+    `requestedBy` is self-reported. `page` has the hidden values, and is omitted if it could not be stored.
     """
 
     kind: Literal["approvalRequested", "approvalReminder"]
     title: str
     edit_count: int
     may_undo_fix: bool
+    hides_values: bool = False
     reopens_access: bool = False
     restarts: bool = False
     requested_by: str | None
@@ -187,6 +188,7 @@ class ApprovalMessage(_RunMessage):
     decide: HowToDecide
     commands: ApprovalCommands
     plan: DocumentLink
+    page: DocumentLink | None = None
     warnings: list[WarningSummary]
     edits: list[PlannedEdit]
     resources: list[UpdatedResource]

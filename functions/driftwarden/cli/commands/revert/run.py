@@ -22,12 +22,13 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_history
-from driftwarden.gate.client import ApprovalClient, PlanStatus
+from driftwarden.gate.client import ApprovalClient
 from driftwarden.gate.documents import shorten_id
 from driftwarden.gate.hidden_plans import require_whole_plan
 from driftwarden.gate.messages.approval_text import group_writes, render_review
 from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.gate.messages.review import get_delivery_warning
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.gate.status_text import render_plan_status, render_requests, serialize_plan_status
 from driftwarden.state.selection import search_stacks
 from driftwarden.storage.keys import HISTORIES
