@@ -171,3 +171,20 @@ def test_scan_that_replaces_a_corrupt_history_keeps_the_age_of_an_unchanged_edit
 
     assert shop.scan() == []
     assert Browser().open("/").read(".row time") == age
+
+
+def test_by_and_a_name_finds_the_edits_of_that_person(shop: MemoryDeployment, finding: str) -> None:
+    Browser().open_edit(finding).press("Preview acceptance", reason="tuned").press("Accept")
+    shop.edit_queue("Shop", "ops", "ann", DelaySeconds=5)
+    own = shop.scan()[-1]["findings"][0]["id"]
+    history = Browser().open("/history")
+    for text, ids in (("by ann", [own]), ("accepted by ann", [finding]), ("timeout by role ops", [finding])):
+        assert history.press("Filter", text=text).edit_ids == ids
+
+
+@pytest.mark.parametrize("path", ["/", "/history"])
+@pytest.mark.usefixtures("finding")
+def test_unknown_author_can_be_searched_for(shop: MemoryDeployment, path: str) -> None:
+    unknown = shop.drift(DelaySeconds=5)
+    page = Browser().open(path).press("Filter", text="by:unknown")
+    assert (page.edit_ids, page.read(".hint")) == ([unknown], "")
