@@ -22,6 +22,7 @@ from driftwarden.core.formatting.sanitize import escape_controls
 from driftwarden.core.formatting.timestamps import format_time, format_timestamp
 from driftwarden.core.limits import MAX_REASON_CHARACTERS
 from driftwarden.core.severity import SeverityLevel
+from driftwarden.pages.hidden_note import HiddenNote
 from driftwarden.version import __version__
 from driftwarden.wording.description import explain_certainty, shorten_callers, shorten_roles
 from driftwarden.wording.display import format_levels
@@ -45,6 +46,7 @@ def render_page(template: str, **values: Any) -> bytes:
 
     The value `ui` adds the navigation and the links of `driftwarden ui`. A stored page has none.
     """
+    note = HiddenNote()
     parts = (
         _get_environment()
         .get_template(template)
@@ -54,13 +56,16 @@ def render_page(template: str, **values: Any) -> bytes:
             style=Markup(_read_asset("style.css")),  # noqa: S704
             script=Markup(_read_asset("page.js")),  # noqa: S704
             version=__version__,
+            hidden_note=note,
             **values,
         )
     )
     # A large page would take several times its size as a list of strings.
     page = BytesIO()
-    page.writelines(part.encode() for part in parts)
-    return page.getvalue()
+    for part in parts:
+        note.watch(part)
+        page.write(part.encode())
+    return note.insert(page.getvalue())
 
 
 @cache

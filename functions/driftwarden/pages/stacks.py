@@ -55,6 +55,11 @@ class StackView:
         return TextList(format_gap_count(self.row.gap_count), self.row.list_gaps())
 
     @property
+    def passed_over(self) -> TextList:
+        """The values that the last scan took for normal operation."""
+        return TextList("an edit that looks the same as these values sends no alert", self.row.passed_over)
+
+    @property
     def scan_problem(self) -> str:
         """A label that says why the stack may have more drift, or "" after a full and current scan."""
         if self.row.problem:

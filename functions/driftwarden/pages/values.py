@@ -17,7 +17,7 @@ _MAX_CELL_LENGTH: Final = 60
 
 
 class ValueLayout(NamedTuple):
-    """Two short values for a table (`cells`), or else the changed fields (`lines`) and the whole `diff`."""
+    """The changed fields (`lines`), with two short values for a table (`cells`) or else the whole `diff`."""
 
     path: str
     cells: Sequence[str] = ()
@@ -45,7 +45,7 @@ def lay_out_values(path: str, lines: Sequence[str], before: Any, after: Any, ali
     cells = list(map(_format_cell, align_types(before, after)))
     is_short = max(map(len, cells)) <= _MAX_CELL_LENGTH
     if is_short and len(lines) == 1 and lines[0].endswith(f": {' -> '.join(cells)}"):
-        return ValueLayout(path, cells=cells)
+        return ValueLayout(path, cells=cells, lines=lines)
 
     diff = format_policy_diff(before, after, aligned)
     is_structured = isinstance(before, dict | list) or isinstance(after, dict | list)

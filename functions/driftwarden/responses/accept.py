@@ -6,6 +6,7 @@ An acceptance is stored beside the rule file. With `--ignore-file`, it is a rule
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final, NamedTuple
@@ -24,7 +25,7 @@ from driftwarden.findings.storage.store import load_history
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.remediation.temporary_statements import refuse_prolonging
 from driftwarden.responses.fields import check_acceptance_reason
-from driftwarden.responses.matches import locate_rules
+from driftwarden.responses.matches import locate_rules, select_ignored
 from driftwarden.responses.proposal import (
     Proposal,
     ProposalResult,
@@ -51,7 +52,7 @@ from driftwarden.state.acceptances import AcceptanceDocument, AcceptanceEntry, R
 from driftwarden.state.control import ControlStore
 from driftwarden.wording.description import FindingView
 
-_MAX_NAMED_STACKS: Final = 10
+_MAX_NAMES: Final = 10
 
 
 class NothingAcceptedError(UsageError):
@@ -101,10 +102,12 @@ class WithdrawalProposal(Proposal):
 
     Attributes:
         acceptances: The stored acceptance of each id.
+        ignored: The findings that an ignore rule will still suppress.
         diff: The unified diff of a local rule file.
     """
 
     acceptances: Sequence[StoredAcceptance] = ()
+    ignored: Sequence[SelectedFinding] = ()
     diff: Sequence[str] = ()
 
 
@@ -221,6 +224,24 @@ def _format_request(count: int, expires: str) -> str:
     if expires:
         text += f" until the end of {expires} (UTC)"
     return text
+
+
+def _format_withdrawal(count: int, ignored: Sequence[SelectedFinding]) -> str:
+    """Return the question, which promises an alert only for the findings that no rule covers."""
+    question = "Stop accepting this value?"
+    subject = "The finding"
+    if count > 1:
+        question = "Stop accepting these values?"
+        subject = "The findings"
+    if ignored:
+        names = join_names([item.location for item in ignored], _MAX_NAMES)
+        question += (
+            f" An ignore rule still covers {names}, which will not alert until you withdraw that rule."
+        )
+        subject = "The other findings"
+    if len(ignored) < count:
+        question += f" {subject} will alert again, and can be reverted."
+    return question
 
 
 @dataclass(frozen=True, slots=True)
@@ -351,7 +372,7 @@ class _BucketStore:
             if not stored:
                 raise first
             confirm_hidden(session, stored)
-            names = join_names([stack.description for stack in errors], _MAX_NAMED_STACKS)
+            names = join_names([stack.description for stack in errors], _MAX_NAMES)
             raise StateError(
                 f"Accepted only {len(stored):,} of these {len(reviewed):,} values. The write failed for "
                 f"{names}. {first}"
@@ -421,11 +442,14 @@ class _BucketStore:
             acceptances.append(StoredAcceptance(stack, documents[stack].stack_arn, logical_id, entry))
             if target.stored.tracked:
                 findings.append(replace(SelectedFinding.from_history(target.stored), is_named=True))
-        question = "Stop accepting this value? The finding will alert again, and can be reverted."
-        if len(targets) > 1:
-            question = "Stop accepting these values? The findings will alert again, and can be reverted."
+        ignored = []
+        for stack, group in group_by(findings, lambda item: item.stack).items():
+            # An unreadable rule file must not keep an acceptance in force.
+            with suppress(StateError):
+                ignored += select_ignored(self.controls[stack], group)
         return WithdrawalProposal(
-            question=question,
+            question=_format_withdrawal(len(targets), ignored),
+            ignored=ignored,
             findings=findings,
             entries=list_entries(findings),
             acceptances=acceptances,

@@ -312,6 +312,13 @@ def _update_status(
         result = rescan_findings(session, stacks, findings)
     else:
         result = confirm_hidden(session, findings)
+        # A rule for an edit that had already ended is a deliberate one for its return.
+        for item in findings:
+            if item.id in result.closed and item.stored.tracked and item.stored.tracked.is_open:
+                session.out.warn(
+                    f"the rule was stored, but is not needed now. {result.closed[item.id]} Withdraw the "
+                    "rule, unless it should suppress this edit the next time."
+                )
     if others := {item.stack for change in changes for item in change.matches} - stacks:
         session.out.print_note(
             f"This also affects {format_count(len(others), 'other stack')}, where `status` will show the "

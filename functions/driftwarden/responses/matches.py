@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from itertools import chain
 
 from driftwarden.core.concurrency import map_concurrently
@@ -16,6 +17,7 @@ from driftwarden.responses.rule_matching import hides_finding, matches_location
 from driftwarden.responses.selection import FindingSelector, SelectedFinding
 from driftwarden.responses.session import ResponseSession
 from driftwarden.responses.stored import StoredFinding
+from driftwarden.state.control import ControlStore
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.latest import load_reports_at
 from driftwarden.storage.s3 import ReportBucket
@@ -45,7 +47,7 @@ def _search_histories(
 ) -> list[SelectedFinding]:
     """A report is loaded only if a rule matches a finding's location."""
 
-    def search(stack: StackId) -> list[SelectedFinding]:
+    def load(stack: StackId) -> list[StoredFinding]:
         history = _load_history_or_warn(session, bucket, stack)
         if history.destroyed_at:
             return []
@@ -60,13 +62,21 @@ def _search_histories(
                 located.append(tracked)
 
         reports = load_reports_at(bucket, stack, (tracked.timeline.last_seen for tracked in located))
-        stored = (StoredFinding(stack, history, reports[item.timeline.last_seen], item) for item in located)
-        items = map(SelectedFinding.from_history, stored)
-        return [item for item in items if any(hides_finding(rule, item) for rule in rules)]
+        return [StoredFinding(stack, history, reports[item.timeline.last_seen], item) for item in located]
 
     scanned = bucket.list_stacks(HISTORIES)
     stacks = [stack for stack in scanned if any(rule.matches_stack(stack) for rule in rules)]
-    return list(chain.from_iterable(map_concurrently(search, stacks)))
+    # Only this thread knows whether the caller has asked for hidden values.
+    items = map(SelectedFinding.from_history, chain.from_iterable(map_concurrently(load, stacks)))
+    return [item for item in items if any(hides_finding(rule, item) for rule in rules)]
+
+
+def select_ignored(control: ControlStore, findings: Sequence[SelectedFinding]) -> list[SelectedFinding]:
+    """Return those of a stack's findings that a stored rule covers today. Raises StateError."""
+    today = datetime.now(UTC).date()
+    stored = control.load_rule_file().rules
+    rules = [rule for rule in stored if isinstance(rule, IgnoreRule) and not rule.has_expired(today)]
+    return [item for item in findings if any(hides_finding(rule, item) for rule in rules)]
 
 
 def locate_rules(session: ResponseSession, stored: StoredFinding) -> StateLocation | SourceKind | None:

@@ -72,3 +72,21 @@ def test_pasted_reason_past_every_limit_is_kept_and_not_sent(shop: MemoryDeploym
         with page.expect_navigation():
             button.click()
         assert page.locator(".message h2").inner_text() == "Revert requested"
+
+
+@pytest.mark.usefixtures("finding")
+@pytest.mark.parametrize("caches_pages", [False, True])
+def test_back_after_an_acceptance_shows_the_edit(shop: MemoryDeployment, caches_pages: bool) -> None:
+    with open_in_chromium(caches_pages=caches_pages) as page:
+        page.get_by_role("link", name="from 30 to 60").click()
+        page.get_by_role("complementary").get_by_text("Accept", exact=True).click()
+        page.get_by_label("Why is the value correct?").fill("tuned")
+        page.get_by_role("button", name="Preview acceptance").click()
+        page.get_by_role("button", name="Accept", exact=True).click()
+        expect(page.locator(".message h2")).to_have_text("Accepted", timeout=120_000)
+        writes = shop.list_writes()
+
+        page.evaluate("history.back()")
+        expect(page.locator(".message")).to_have_count(0, timeout=120_000)
+        expect(page.get_by_role("button", name="Withdraw the acceptance")).to_be_visible(timeout=120_000)
+        assert shop.list_writes() == writes

@@ -101,7 +101,8 @@ def test_changed_value_is_refused_and_shown(shop: MemoryDeployment, finding: str
     for button in ("Request revert", "Preview acceptance", "Preview rule"):
         refused = page.press(button, reason="seen at 60")
         assert (refused.status, refused.headline) == (409, "Review it again")
-        assert refused.list_texts(".values td") == ["VisibilityTimeout", "30", "90"]
+        assert refused.list_texts("article > .values td") == ["VisibilityTimeout", "30", "90"]
+        assert refused.list_texts(".past td") == ["VisibilityTimeout", "30", "60"]
         assert refused.get_fields(button)["reason"] == ["seen at 60"]
     assert shop.list_writes() == []
 
@@ -279,3 +280,18 @@ def test_value_that_the_next_scan_cannot_read_is_not_called_uncovered(
     result = page.press(button)
     assert result.headline.endswith("This page shows it after the next scan")
     assert "was stored, but the scan that followed could not check Queue:VisibilityTimeout" in result.text
+
+
+def test_closed_edit_still_names_its_author(shop: MemoryDeployment, finding: str) -> None:
+    line = Browser().open_edit(finding).read("h1 ~ .muted a")
+    assert line.startswith("By job (role ops), 2026-12-31 ")
+    shop.edit_queue(role="fixer", VisibilityTimeout=30)
+    shop.scan()
+    page = Browser().open_edit(finding)
+    assert (page.read(".tags .pill"), page.read("h1 ~ .muted a")) == ("ended", line)
+
+
+def test_keep_promises_no_write(finding: str) -> None:
+    form = Browser().open_edit(finding).read("[aria-label=Keep]")
+    assert form.startswith("To see what to change in your template FILE: driftwarden keep")
+    assert "--write" not in form

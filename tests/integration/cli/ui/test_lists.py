@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 
 import pytest
@@ -35,7 +36,8 @@ def test_every_page_names_the_caller_and_its_age_and_writes_nothing(
         assert f"user ann Account {ACCOUNT}" in page.read(".caller")
         assert "as of 2026-12-31 09:" in page.read(".age")
         for label in page.buttons:
-            browser.send("GET", page.url, query_string=page.get_fields(label) | {"reason": ["a link"]})
+            fields = page.get_fields(label) | {"reason": ["a link"]}
+            browser.send("GET", page.url.partition("?")[0], query_string=fields)
     assert shop.list_writes() == []
 
 
@@ -219,3 +221,14 @@ def test_search_of_the_overview_leads_to_the_ended_edits(shop: MemoryDeployment,
     shop.scan()
     overview = Browser().open("/").press("Filter", text="timeout")
     assert "1 edit found" in overview.follow("Also search the closed edits").text
+
+
+def test_stack_lists_the_values_that_were_taken_for_normal_operation(shop: MemoryDeployment) -> None:
+    assert "normal operation" not in Browser().open("/").follow("Shop").text
+    (key,) = (key for key in shop.account.objects if key.startswith("findings/"))
+    history = json.loads(shop.account.objects[key])
+    history["lastScan"]["passedOver"] = ["Workers DesiredCount"]
+    shop.account.objects[key] = json.dumps(history).encode()
+    notice = Browser().open("/").follow("Shop").read("#passed-over")
+    assert notice.startswith("Taken for normal operation")
+    assert notice.endswith("Workers DesiredCount")

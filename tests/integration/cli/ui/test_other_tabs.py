@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
+import tomllib
+from datetime import timedelta
+from typing import Any
 
 import pytest
 
+from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.gate.step_functions import MACHINES
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.tool_estate import build_queue
 from tests.support.ui.browser import Browser, Page
@@ -57,7 +63,7 @@ def test_expired_request_does_not_return_with_its_edit(finding: str) -> None:
     assert browser.open("/history").read("summary .pill") == "open"
     assert "requested revert" not in browser.open_edit(finding).text
     assert "requested" not in invoke_cli_without_capsys("status").out
-    assert plan.reload().read("main .pill") == "Expired"
+    assert plan.reload().read("main .pill") == "Ended with its edits"
 
     browser.open_edit(finding).press("Request revert", reason="again")
     overview = browser.open("/")
@@ -208,3 +214,95 @@ def test_refusal_of_the_gate_has_no_arn(finding: str, monkeypatch: pytest.Monkey
     refused = plan.press(APPROVE)
     assert refused.status == 409
     assert "arn:" not in refused.read(".message")
+
+
+@pytest.mark.parametrize(
+    ("preview", "button", "name", "label"),
+    [
+        ("Preview acceptance", "Accept", "acceptance", "Ended by an acceptance"),
+        ("Preview rule", "Add rule", "ignore rule", "Ended by a rule"),
+    ],
+)
+def test_preview_and_approvals_say_what_ends_a_request(
+    two_edits: list[str], preview: str, button: str, name: str, label: str
+) -> None:
+    select(two_edits, "revert").press("Request revert", reason="undo")
+    browser = Browser()
+    first = browser.open_edit(two_edits[0]).press(preview, reason="tuned")
+    assert "That request stays open" in first.text
+    first.press(button)
+    assert browser.open("/approvals").read("main .pill") == "Awaiting approval"
+
+    last = browser.open_edit(two_edits[1]).press(preview, reason="tuned")
+    assert f"The {name} ends that request" in last.text
+    last.press(button)
+    approvals = browser.open("/approvals")
+    assert approvals.read("main .pill") == label
+    assert approvals.follow(label).read(".tags .pill") == label
+
+
+def test_request_whose_edit_ended_after_its_deadline_has_expired(
+    shop: MemoryDeployment, finding: str
+) -> None:
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    clock.advance(timedelta(hours=2))
+    shop.finish_run("expired")
+    accept(finding)
+    assert Browser().open("/approvals").read("main .pill") == "Expired"
+
+
+def test_withdrawal_promises_no_alert_while_a_rule_covers_the_edit(shop: MemoryDeployment) -> None:
+    finding = shop.drift(VisibilityTimeout=60)
+    rule = Browser().open_edit(finding).press("Preview rule", reason="tuned")
+    assert "the edit alerts again" in accept(finding).text
+    page = rule.press("Add rule")
+    assert "An ignore rule covers this edit too" in page.text
+    preview = page.press("Withdraw the acceptance")
+    assert "An ignore rule still covers Queue:VisibilityTimeout" in preview.text
+    assert not re.search("alerts? again", page.text + preview.text)
+    assert "Withdraw the rule" in preview.press("Withdraw").buttons
+
+
+@pytest.mark.parametrize("is_scanned", [True, False])
+def test_rule_for_an_edit_that_has_ended_can_be_withdrawn(shop: MemoryDeployment, is_scanned: bool) -> None:
+    finding = shop.drift(VisibilityTimeout=60)
+    preview = Browser().open_edit(finding).press("Preview rule", reason="tuned")
+    shop.edit_queue(VisibilityTimeout=30)
+    if is_scanned:
+        shop.scan()
+    page = preview.press("Add rule")
+    assert page.read(".message.warning h2") == "Rule added, but the edit has ended"
+    assert "Queue:VisibilityTimeout has closed" in page.read(".message")
+
+    page = page.press("Withdraw the rule").press("Remove rule")
+    assert (page.headline, "Withdraw the rule" in page.buttons) == ("Rule removed", False)
+    assert b"[[ignore]]" not in shop.account.objects["ignore.toml"]
+
+
+def test_second_of_two_previewed_rules_gets_a_new_preview(
+    empty: MemoryDeployment, two_edits: list[str]
+) -> None:
+    browser = Browser()
+    first, second = (browser.open_edit(item).press("Preview rule", reason="tuned") for item in two_edits)
+    first.press("Add rule")
+    again = second.press("Add rule")
+    assert "This is a new preview" in again.read(".message")
+    assert not re.search("PutObject|Run the command", again.text)
+    assert again.press("Add rule").headline == "Rule added"
+    rules = tomllib.loads(empty.account.objects["ignore.toml"].decode())["ignore"]
+    assert [(rule["logical_id"], rule["reason"]) for rule in rules] == [("Jobs", "tuned"), ("Queue", "tuned")]
+
+
+def test_request_is_listed_while_it_is_planned(shop: MemoryDeployment, finding: str) -> None:
+    executions = MACHINES["REVERT_ARN"].replace(":stateMachine:", ":execution:")
+    reason = "undo <img src=x> postgres://app:Zq7planted9Xw4Lk2@db/shop"
+    inputs: list[Any] = [{"findings": [finding], "reason": reason}, {"cancel": "3f9a", "reason": "no"}, [1]]
+    started = [shop.gate.states.start(f"{executions}:{n}", given) for n, given in enumerate(inputs)]
+    page = Browser().open("/approvals")
+    (row,) = page.list_texts("main .row")
+    assert row.startswith("Being planned A revert of 1 finding")
+    assert "undo <img src=x>" in row
+    assert not re.search("Zq7planted|<img|No request", page.html)
+
+    shop.gate.states.end(started[0], "FAILED")
+    assert "No request is waiting" in page.reload().text
