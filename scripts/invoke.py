@@ -57,6 +57,7 @@ _SAMPLE_REGION: Final = "us-east-1"
 _CLI_COMMANDS: Final = {
     "revert": "`driftwarden revert request`",
     "decide": "`driftwarden revert approve` or `reject`",
+    "respond": "`driftwarden accept`, `ignore` or `scan`",
 }
 
 
@@ -129,6 +130,8 @@ def _prepare(path: Path, deployment_name: str, stack: str | None, layers: Path) 
     event = _load_event(path)
     if "planId" in event:
         raise _build_gate_error(path, "decide", deployment_name)
+    if "action" in event:
+        raise _build_gate_error(path, "respond", deployment_name)
     if event.keys() & {"findings", "cancel", "reason"}:
         raise _build_gate_error(path, "revert", deployment_name)
     if "detail" in event:
@@ -167,10 +170,10 @@ def _find_deployment(name: str) -> Deployment:
 
 
 def _build_gate_error(path: Path, machine: str, deployment_name: str) -> UsageError:
-    """Say how to start a state machine of the gate, whose functions refuse every direct invocation."""
+    """Say how to start a state machine whose functions refuse every direct invocation."""
     lines = [
         f"{path} was not run. It is the input of the state machine {deployment_name}-{machine}, and must go "
-        f"through the approval gate. Use {_CLI_COMMANDS[machine]}."
+        f"through Step Functions. Use {_CLI_COMMANDS[machine]}."
     ]
     try:
         deployment = find_deployment(Clients(), deployment_name)

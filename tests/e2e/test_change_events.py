@@ -24,6 +24,7 @@ _TIMEOUT_SECONDS: Final = 120.0
 _SAMPLE_RESULTS: Final = {
     "digest.json": (0, '"sent": '),
     "change.json": (0, '"messages": 1'),
+    "respond-scan.json": (1, "Driftwarden-respond --input file://"),
     "decide-approve.json": (1, "Driftwarden-decide --input file://"),
     "decide-reject.json": (1, "Driftwarden-decide --input file://"),
     "revert-findings.json": (1, "Driftwarden-revert --input file://"),

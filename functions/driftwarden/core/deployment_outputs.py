@@ -27,6 +27,8 @@ CHANGES_QUEUE_SUFFIX: Final = "-changes"
 """Follows the deployment's name in the name of the queue that exists only if `watch_events` is on."""
 RESPOND_MACHINE_SUFFIX: Final = "-respond"
 """Follows the deployment's name in the name of the state machine that accepts, ignores and scans."""
+RESPONSE_REFUSED: Final = "ResponseRefused"
+"""The error of an execution of that machine whose input was refused."""
 
 
 def is_own_stack(description: str, outputs: Collection[str]) -> bool:

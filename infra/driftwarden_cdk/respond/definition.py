@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from driftwarden.core.deployment_outputs import RESPONSE_REFUSED
+
 from ..shared.asl import LambdaTarget, State, build_catcher, build_invoke_task, build_switch
 
 _NOT_STARTED_ERRORS: Final = ["Lambda.TooManyRequestsException", "Lambda.CodeArtifactUserPendingException"]
@@ -41,7 +43,7 @@ def build_respond_definition(function: LambdaTarget) -> dict[str, Any]:
             },
             "CheckOutcome": build_switch("$.outcome", {"refused": "Refused"}, "Done"),
             "Done": {"Type": "Succeed"},
-            "Refused": {"Type": "Fail", "Error": "ResponseRefused", "CausePath": "$.message"},
+            "Refused": {"Type": "Fail", "Error": RESPONSE_REFUSED, "CausePath": "$.message"},
             "NotStarted": _build_failure(_NOT_STARTED),
             "Failed": _build_failure(_UNKNOWN_OUTCOME),
         },

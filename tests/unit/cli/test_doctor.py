@@ -14,6 +14,7 @@ import time_machine
 from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients
+from driftwarden.cli.commands.doctor.responses import check_responses
 from driftwarden.cli.commands.doctor.run import run_checks
 from driftwarden.cloudtrail.marks import RegionMarks
 from driftwarden.core.errors import StateNotFound
@@ -37,6 +38,7 @@ SHOP = StackRef("Shop", REGION, SourceKind.CDKD)
 SCANNER = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:scanner"
 DIGEST = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:digest"
 PAGES = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:pages"
+RESPOND = f"arn:aws:states:{REGION}:{ACCOUNT}:stateMachine:Driftwarden-respond"
 LAST_SCAN = f"last scan of Shop ({REGION})"
 
 
@@ -50,6 +52,7 @@ def deploy(description: str = "Driftwarden: test") -> None:
         ReportsBucket="reports",
         DigestFunctionArn=DIGEST,
         PageFunctionArn=PAGES,
+        RespondStateMachineArn=create_respond_machine(),
         **topics,
     )
     create_inbox()
@@ -72,6 +75,16 @@ def deploy(description: str = "Driftwarden: test") -> None:
     create_stack("Driftwarden-scanners-1", StackScanTarget1=target.model_dump_json())
     put_state("Shop", {})
     store_scan()
+
+
+def create_respond_machine() -> str:
+    definition = {"StartAt": "Done", "States": {"Done": {"Type": "Succeed"}}}
+    machine = boto3.client("stepfunctions").create_state_machine(
+        name="Driftwarden-respond",
+        definition=json.dumps(definition),
+        roleArn=f"arn:aws:iam::{ACCOUNT}:role/a",
+    )
+    return str(machine["stateMachineArn"])
 
 
 def set_schedule(operation: str, state: str, name: str = "shop", function: str = SCANNER) -> None:
@@ -179,6 +192,36 @@ def test_fails_for_a_late_or_failed_digest(
     state = DigestState(finished_at=at, problems=problems)
     ReportBucket(Clients(), "reports").put(DIGEST_STATE_KEY, state.to_json_bytes())
     assert list(get_fixes(run)) == failed
+
+
+def test_fails_for_a_deleted_respond_machine(run: CliRunner) -> None:
+    deploy()
+    boto3.client("stepfunctions").delete_state_machine(stateMachineArn=RESPOND)
+    assert get_fixes(run) == {
+        "responses in the console": "Restore it with `driftwarden deploy --revert-drift`."
+    }
+
+
+@pytest.mark.usefixtures("aws")
+@pytest.mark.parametrize(("error", "status"), [("ResponseRefused", "ok"), ("ResponseFailed", "warn")])
+def test_warns_of_a_failed_response_but_not_of_a_refused_one(error: str, status: str) -> None:
+    deploy()
+    deployment = find_deployment(Clients())
+    execution = {
+        "executionArn": f"{RESPOND.replace('stateMachine', 'execution')}:1",
+        "stateMachineArn": RESPOND,
+        "name": "1",
+        "status": "FAILED",
+        "startDate": datetime(2027, 1, 1, tzinfo=UTC),
+    }
+    with Stubber(deployment.clients.retrying_client("stepfunctions")) as stubber:
+        stubber.add_response("list_executions", {"executions": [execution]})
+        stubber.add_response(
+            "describe_execution", execution | {"error": error, "input": SECRET, "cause": SECRET}
+        )
+        (check,) = check_responses(deployment)
+    assert check.status == status
+    assert SECRET not in f"{check.message} {check.fix}"
 
 
 def test_fails_for_disabled_pages(run: CliRunner) -> None:
