@@ -88,6 +88,10 @@ class RunNames:
         return f"{self.access}-viewer"
 
     @property
+    def responder(self) -> str:
+        return f"{self.access}-responder"
+
+    @property
     def requester(self) -> str:
         return f"{self.access}-requester"
 

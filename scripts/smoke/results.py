@@ -64,6 +64,8 @@ ASSUMPTIONS: Final = {
     "An output is not masked.": ("NoEcho output",),
     "A stack's description is as current by name as by ARN.": ("by name",),
     "The approval gate catches the error of a nested start under a used name.": ("used name",),
+    "The approver policy can get a plan's page, although it cannot list the bucket.": ("plan page",),
+    "The responder policy can accept an edit with the input on its stack's page.": ("response",),
 }
 """The names of the checks of each assumption."""
 TESTER_ASSUMPTIONS: Final = {

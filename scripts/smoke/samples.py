@@ -109,7 +109,7 @@ def import_log_group(stack: Stack) -> None:
 def create_access(stack: Stack, outputs: Mapping[str, str], function_name: str) -> Inbox:
     """Create the stack of `templates/access.yaml` from a deployment's outputs, and return its queue."""
     topics = ("AlertsTopicArn", "AlarmsTopicArn", "ApprovalsTopicArn")
-    policies = ("ViewerPolicyArn", "RequesterPolicyArn", "ApproverPolicyArn")
+    policies = ("ViewerPolicyArn", "ResponderPolicyArn", "RequesterPolicyArn", "ApproverPolicyArn")
     parameters = {name: outputs[name] for name in (*topics, *policies)} | {"FunctionName": function_name}
     callers = ",".join(list_principal_arns(stack.clients.caller_arn))
     stack.create(parameters | {"CallerArns": callers}, TemplateBody=read_template("access"))

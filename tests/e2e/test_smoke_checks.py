@@ -72,7 +72,10 @@ def inbox(emulator: Emulator, topic: str, approvals_topic: str) -> Inbox:
         "arn:aws:iam::aws:policy/",
     )
     outputs = {"AlertsTopicArn": topic, "AlarmsTopicArn": alarms, "ApprovalsTopicArn": approvals_topic}
-    outputs |= {f"{name}PolicyArn": f"{policy}ReadOnlyAccess" for name in ("Viewer", "Requester", "Approver")}
+    outputs |= {
+        f"{name}PolicyArn": f"{policy}ReadOnlyAccess"
+        for name in ("Viewer", "Responder", "Requester", "Approver")
+    }
     with emulator.as_environment():
         return samples.create_access(Stack(Clients(), "access", print), outputs, "sample")
 

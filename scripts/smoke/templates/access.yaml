@@ -4,6 +4,7 @@ Parameters:
   AlarmsTopicArn: {Type: String}
   ApprovalsTopicArn: {Type: String}
   ViewerPolicyArn: {Type: String}
+  ResponderPolicyArn: {Type: String}
   RequesterPolicyArn: {Type: String}
   ApproverPolicyArn: {Type: String}
   FunctionName: {Type: String}
@@ -88,6 +89,19 @@ Resources:
     Properties:
       RoleName: !Sub ${AWS::StackName}-viewer
       ManagedPolicyArns: [!Ref ViewerPolicyArn]
+      AssumeRolePolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Principal: {AWS: !Sub "arn:${AWS::Partition}:iam::${AWS::AccountId}:root"}
+            Action: sts:AssumeRole
+            Condition:
+              ArnLike: {aws:PrincipalArn: !Ref CallerArns}
+  Responder:
+    Type: AWS::IAM::Role
+    Properties:
+      RoleName: !Sub ${AWS::StackName}-responder
+      ManagedPolicyArns: [!Ref ResponderPolicyArn]
       AssumeRolePolicyDocument:
         Version: "2012-10-17"
         Statement:
