@@ -62,7 +62,7 @@ def test_full_scanner_stack_is_split_and_the_others_keep_their_scanners(write_co
 
 
 def test_sixty_stacks_fit_quotas(sixty_stacks: SynthesizedApp) -> None:
-    assert len(sixty_stacks.find_resources("AWS::Lambda::Function")) == 60 + 2, "the digest and the pages"
+    assert len(sixty_stacks.find_resources("AWS::Lambda::Function")) == 60 + 3, "digest, pages and responses"
     assert len(sixty_stacks.find_resources("AWS::Scheduler::Schedule")) == 60 + 2
     assert max(len(template["Resources"]) for template in sixty_stacks.templates.values()) < 150
     assert sixty_stacks.validation["pluginReports"] == []
@@ -89,7 +89,9 @@ def test_scanners_share_read_policies(sixty_stacks: SynthesizedApp) -> None:
     assert not any("ec2:" in policy for policy in inline)
     assert max(map(len, inline)) < MAX_INLINE_POLICY_CHARS * 3 / 4, "leave room for secrets and integrations"
     managed = sixty_stacks.find_resources("AWS::IAM::ManagedPolicy")
-    assert {"ReadAllTypes"} == {key[:12] for key in managed if not key.startswith(("Viewer", "Responder"))}
+    assert {"ReadAllTypes"} == {
+        key[:12] for key in managed if not key.startswith(("Viewer", "Auditor", "Responder"))
+    }
     assert max(len(render_with_placeholders(p["PolicyDocument"])) for p in managed.values()) < 6144
 
 

@@ -36,7 +36,7 @@ def test_there_are_no_other_functions_and_schedules(example: SynthesizedApp) -> 
     functions = [
         f
         for f in example.find_resources("AWS::Lambda::Function")
-        if not f.startswith(("Gate", "Changes", "Digest", "Pages"))
+        if not f.startswith(("Gate", "Changes", "Digest", "Pages", "Responses"))
     ]
     assert len(functions) == len(STACKS)
     assert len(example.find_resources("AWS::Scheduler::Schedule")) == len([*STACKS, "digest", "pages"])
