@@ -64,6 +64,7 @@ def synthesis(tmp_path_factory: pytest.TempPathFactory) -> Synthesis:
     (folder / "config.toml").write_text(EXAMPLE.read_text() + FLEETS)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(construct, "create_state_machine", record_definition)
+        patch.setattr("driftwarden_cdk.respond.construct.create_state_machine", record_definition)
         patch.setattr(machines, "create_state_machine", record_definition)
         patch.setattr(_kernel, "_make_reference_for_native", record_mapping)
         return Synthesis(synthesize(folder / "config.toml", folder / "out"), definitions, mappings)
@@ -81,7 +82,7 @@ def test_no_value_is_lost_between_python_and_the_template(synthesis: Synthesis) 
         text = "".join(part if isinstance(part, str) else "token" for part in parts)
         shipped[machine["StateMachineName"]] = json.loads(text)
 
-    assert len(shipped) == 10
+    assert len(shipped) == 11
     assert shipped == given
     assert any("errorCode" in mapping for mapping in synthesis.mappings), "event patterns are recorded too"
     assert [mapping for mapping in synthesis.mappings if None in mapping.values()] == []
