@@ -18,6 +18,7 @@ from driftwarden.gate.execution_verifier import STOPPED_STATUSES
 from ..config.models import DeploymentConfig
 from ..iam import approval as approval_iam
 from ..iam.approval import GateArns
+from ..iam.console import CONSOLE_JUSTIFICATION
 from ..iam.nag import XRAY_JUSTIFICATION, suppress_all_resources, suppress_wildcard_arns
 from ..iam.principals import create_service_principal
 from ..iam.reads import READ_JUSTIFICATIONS
@@ -100,6 +101,8 @@ class ApprovalWorkflow(Construct):
         self.approvers = iam.ManagedPolicy(
             self, "RevertApprover", description="Driftwarden: approve or reject reverts"
         )
+        for policy in (self.requesters, self.approvers):
+            policy.add_statements(approval_iam.allow_record_listing(self._arns))
         shared.users.allow_finding_deployment((self.requesters, self.approvers))
         shared.users.allow_values(self.approvers, self._arns.reports)
         self._grant_use(shared.users.viewers)
@@ -306,10 +309,7 @@ class ApprovalWorkflow(Construct):
             self._arns.run_executions,
             self._arns.decide_executions,
         )
-        unscoped = ("states:ListStateMachines", "states:ValidateStateMachineDefinition")
-        suppress_all_resources(
-            policy, dict.fromkeys(unscoped, "The action has no resource-level permissions.")
-        )
+        suppress_all_resources(policy, CONSOLE_JUSTIFICATION)
 
     def _protect_audit_records(self) -> None:
         """Deny writes and deletes of each document type to all roles except its owner."""

@@ -14,6 +14,7 @@ from driftwarden.storage.keys import LATEST, REQUEST_PAGES, VALUE_KEY
 from ..config.defaults import DeploymentDefaults
 from ..config.tables import StackTable, WatchedStack
 from .cloudformation import get_state_unconfirmed_arn
+from .console import allow_console_reads
 from .principals import allow_key_use
 from .reads import allow_update_reads, deny_parameter_decryption
 from .scanner import build_scanner_statements, get_state_bucket_arn
@@ -271,28 +272,22 @@ def build_user_statements(arns: GateArns) -> Iterator[iam.PolicyStatement]:
     )
     # To show who made each edit. A history also has the redacted values of all findings of its stack.
     yield _allow(["s3:GetObject"], arns.get_document_arns("findings"))
-    yield iam.PolicyStatement(
+    yield allow_key_use(arns.key, "s3", write=False)
+    # The history of a `run` execution contains the task token, so users may only describe it.
+    yield from allow_console_reads(
+        machines=[arns.revert, arns.run, arns.decide],
+        executions=[arns.revert_executions, arns.run_executions, arns.decide_executions],
+        histories=[arns.revert_executions, arns.decide_executions],
+    )
+
+
+def allow_record_listing(arns: GateArns) -> iam.PolicyStatement:
+    """Allow requesters and approvers to list the audit records. Viewers and responders list every key."""
+    return iam.PolicyStatement(
         actions=["s3:ListBucket"],
         resources=[arns.reports],
         conditions={"StringLike": {"s3:prefix": ["plans/*", "outcomes/*", "findings/*"]}},
     )
-    yield allow_key_use(arns.key, "s3", write=False)
-    # The history of a `run` execution contains the task token, so users may only describe it.
-    yield _allow(
-        ["states:DescribeExecution", "states:DescribeStateMachineForExecution"],
-        [arns.revert_executions, arns.run_executions, arns.decide_executions],
-    )
-    yield _allow(["states:GetExecutionHistory"], [arns.revert_executions, arns.decide_executions])
-    machines = [arns.revert, arns.run, arns.decide]
-    yield _allow(["states:ListExecutions", "states:DescribeStateMachine"], machines)
-    yield _allow(["states:ListStateMachines"], ["*"])
-    # Only for the Step Functions console. We found no list of the calls that it makes, so these are from
-    # `AWSStepFunctionsReadOnlyAccess`. According to the API reference, none returns data of an execution.
-    yield _allow(
-        ["states:ListStateMachineAliases", "states:ListStateMachineVersions", "states:ListTagsForResource"],
-        machines,
-    )
-    yield _allow(["states:ValidateStateMachineDefinition"], ["*"])
 
 
 def build_request_statement(arns: GateArns) -> iam.PolicyStatement:
