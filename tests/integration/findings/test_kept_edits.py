@@ -163,7 +163,7 @@ class TestRuleWithBy:
         shop.write(RELEASE, trust("ec2", "glue"))  # It merges the statements.
         assert shop.run() == [], "the kept statement has already alerted"
         (finding,) = shop.history.open_findings
-        assert finding.attribution.earlier_writers == (("mallory",) if caller else ())
+        assert finding.attribution.earlier_writers == (("mallory",) if caller else ("someone unknown",))
         assert finding.tool_role == ""
 
         shop.write(RELEASE, trust("glue"))
@@ -338,3 +338,28 @@ class TestHistory:
         (row,) = shop.export()
         assert (row["logicalId"], row["state"]) == ("Role", "open")
         assert "tom" in row["author"]
+
+
+def test_statement_from_before_the_first_scan_is_not_charged_to_automation(shop: Shop) -> None:
+    for key in [key for key in shop.account.objects if key.startswith(("findings/", "snapshots/"))]:
+        del shop.account.objects[key]
+    shop.write(None, FOREIGN)
+    shop.run()
+    for services in (["ec2"], ["ec2", "ecs"]):
+        shop.write(RELEASE, FOREIGN, trust(*services))
+        shop.run()
+        assert shop.history.open_findings[0].status.earlier_writers == ("someone unknown",)
+
+    shop.write(RELEASE, trust("ec2", "ecs"))
+    shop.run()
+    assert shop.history.open_findings[0].status.earlier_writers == ()
+
+
+def test_masked_element_is_not_charged_to_automation(shop: Shop) -> None:
+    masked = f"ghp_{'Xq7Quartz91a' * 3}"
+    shop.set_groups(MALLORY, "sg-0000000a", masked)
+    shop.run()
+    shop.set_groups(RELEASE, "sg-0000000a", masked, "sg-0000000b")
+    shop.run()
+    assert masked not in str(shop.account.objects)
+    assert shop.history.open_findings[0].status.earlier_writers == ("mallory",)

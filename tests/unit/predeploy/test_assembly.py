@@ -61,6 +61,7 @@ DAMAGE = [
     (lambda root: os.truncate(root / TEMPLATE, 2**30), "is larger than"),
     (write(TEMPLATE, f"Resources: [{SECRET}"), "not valid JSON or YAML"),
     (write(TEMPLATE, "[" * 100_000), "nested more than"),
+    (write(TEMPLATE, "Resources: " + "[" * 1_001 + "]" * 1_001), "nested more than 100 levels deep"),
 ]
 
 

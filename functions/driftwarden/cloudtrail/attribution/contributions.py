@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import Final
 
 from driftwarden.core.grouping import group_by
-from driftwarden.findings.model.author import AuthorQuery, Contribution, Writer
-from driftwarden.findings.tracking.value_parts import UNCOUNTED
+from driftwarden.findings.model.author import Author, AuthorQuery, Contribution, Writer
+from driftwarden.findings.tracking.value_parts import UNCOUNTED, select_edited_parts
 
 _MAX_CONTRIBUTIONS: Final = 20
 
@@ -76,6 +76,17 @@ def keep_contributions(earlier: Iterable[Contribution], parts: Collection[str]) 
         if left:
             kept.append(replace(item, parts=left, is_kept=True))
     return kept
+
+
+def add_kept(author: Author, kept: Sequence[Contribution]) -> Author:
+    """Return an author with these `kept` contributions in place of any that it has."""
+    own = [item for item in author.contributions if not item.is_kept]
+    return replace(author, contributions=limit_contributions([*kept, *own]))
+
+
+def has_unknown_part(parts: set[str], kept: Iterable[Contribution]) -> bool:
+    """Return whether no contribution has one of the `parts` that a value has kept of an earlier value."""
+    return bool(select_edited_parts(parts).difference(*(item.parts for item in kept)))
 
 
 def limit_contributions(contributions: Sequence[Contribution]) -> tuple[Contribution, ...]:

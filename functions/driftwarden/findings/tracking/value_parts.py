@@ -5,7 +5,7 @@ that statement is still there, so is the intruder's edit. A part of a policy is 
 one principal, so it survives if statements are merged, split or renamed.
 
 A part is stored as a sign and a hash. Viewers can read the hash, so that of hidden text needs the
-finding's key. A masked field has no part, and no hash covers the value of a condition.
+finding's key. No hash covers a masked value, or the value of a condition.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.secrets.output.changed_fields import list_changed_fields
 from driftwarden.secrets.output.findings import format_for_hash
 from driftwarden.secrets.output.shown import hide
+from driftwarden.secrets.text.references import MASK
 from driftwarden.severity.policies.elements import Statement, extract_statements, get_principals, is_allow
 from driftwarden.severity.values import to_list
 
@@ -77,7 +78,12 @@ def select_new_parts(parts: set[str], earlier: Collection[str]) -> set[str]:
     An element that it replaced does not count, because that stays missing when the new one is replaced too.
     """
     new = parts.difference(earlier) | (parts & {UNCOUNTED})
-    return {part for part in new if not part.startswith(_REMOVED_FIELD)} or new
+    return select_edited_parts(new) or new
+
+
+def select_edited_parts(parts: set[str]) -> set[str]:
+    """Return the parts other than missing elements, which may only have been replaced."""
+    return {part for part in parts if not part.startswith(_REMOVED_FIELD)}
 
 
 def _assume_none(_finding: Finding) -> set[str]:
@@ -166,9 +172,12 @@ def _hash_fields(
         return {UNCOUNTED}
     parts = set()
     for field in fields:
-        if has_masked([*field.steps, field.live]):
-            continue
         names = [step for step in field.steps if isinstance(step, str)]
+        if has_masked([*field.steps, field.live]):
+            # The masked elements of one list cannot be told apart, so each counts as kept while any is live.
+            if field.live is not ABSENT:
+                parts.add(_ADDED + hash_shown_value([names[:1], MASK])[:_HASH_DIGITS])
+            continue
         sign = _REMOVED_FIELD if field.live is ABSENT else _ADDED
         value = field.expected if field.live is ABSENT else field.live
         if public is None or field in public:

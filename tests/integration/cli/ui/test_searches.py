@@ -10,7 +10,9 @@ import pytest
 
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
+from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import PUBLIC
+from tests.support.memory.tool_estate import build_queue
 from tests.support.ui.browser import Browser, Page
 from tests.support.ui.deployment import MemoryDeployment
 
@@ -188,3 +190,13 @@ def test_unknown_author_can_be_searched_for(shop: MemoryDeployment, path: str) -
     unknown = shop.drift(DelaySeconds=5)
     page = Browser().open(path).press("Filter", text="by:unknown")
     assert (page.edit_ids, page.read(".hint")) == ([unknown], "")
+
+
+def test_closed_edit_is_found_by_both_names_of_a_replaced_resource(shop: MemoryDeployment) -> None:
+    shop.drift(VisibilityTimeout=60)
+    shop.account.deploy("Shop", Queue=build_queue("successor"))
+    for timeout in (60, 30):
+        shop.edit_queue("successor", VisibilityTimeout=timeout)
+        shop.scan()
+    for name in ("successor", f"{ACCOUNT}/Shop"):
+        assert "Found 1 edit" in invoke_cli_without_capsys("history", "--search", name).output

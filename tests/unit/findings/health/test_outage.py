@@ -11,6 +11,7 @@ from driftwarden.core.faults import Fault
 from driftwarden.core.findings import ResourceResult
 from driftwarden.core.formatting.timestamps import parse_timestamp
 from driftwarden.core.model import Outcome
+from driftwarden.core.model_copy import copy_with
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.core.unmanaged import UNMANAGED_STACK
 from driftwarden.findings.health.faults import track_faults
@@ -49,7 +50,10 @@ def apply(facts: AccountFacts, scans: list[Scan]) -> AccountFacts:
         empty = FindingHistory(
             stack=document.stack, region=document.region, source=SourceKind.CDKD, account=document.account
         )
-        history = track_faults(histories.get(document.stack, empty), document)
+        before = histories.get(document.stack, empty)
+        history = track_faults(before, document, before.scanned_at)
+        if not (document.error or document.is_partial):
+            history = copy_with(history, scanned_at=document.finished_at)
         histories[document.stack] = FindingHistory.parse(history.to_json_bytes())
         health = StackHealth(stack=history.stack_id, faults=history.faults, interval=timedelta(minutes=75))
         facts = OutageTracker([health], scope="a", now=document.finished_at).track(facts)
@@ -59,6 +63,7 @@ def apply(facts: AccountFacts, scans: list[Scan]) -> AccountFacts:
 
 ONE = unread(DENIED, "A")
 BOTH = unread(DENIED, "A", "B")
+SLOW = unread(DOWN, "A")
 BLOG: Scan = {"stack": "Blog"}
 PARTIAL: Scan = {"scanned_resources": ["A"]}
 CASES: dict[str, tuple[list[Scan], list[int]]] = {
@@ -68,6 +73,11 @@ CASES: dict[str, tuple[list[Scan], list[int]]] = {
     "returns": ([ONE, {}, ONE], [2]),
     "another stack joins": ([ONE, ONE | BLOG], [1]),
     "another stack joins late": ([ONE, ONE, ONE, ONE | BLOG], [2]),
+    "a stack that was scanned meanwhile joins": ([ONE, BLOG, ONE | BLOG], [2]),
+    "server errors reach it": ([SLOW, BLOG, SLOW | BLOG], [1]),
+    "server errors stay in it": ([SLOW, BLOG, *4 * [SLOW | BLOG]], [2]),
+    "its scans keep failing": ([failed(DOWN), BLOG, *4 * [failed(DOWN) | BLOG]], [2]),
+    "both stacks from the start": (4 * [SLOW, SLOW | BLOG], [1]),
     "another error": ([ONE, unread(DOWN, "A") | BLOG], [1, 1]),
     "denial spreads in two stacks": ([ONE, ONE | BLOG, BOTH, BOTH | BLOG], [2]),
     "server errors spread": ([unread(DOWN, "A"), unread(DOWN, "B")], [1]),
