@@ -13,7 +13,8 @@ from driftwarden.core.stacks import SourceKind, StackId, StateLocation
 from driftwarden.findings.model.finding import FindingState
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_history
-from driftwarden.responses.rule_matching import hides_finding, matches_location
+from driftwarden.responses.rule_lookup import RuleLookup
+from driftwarden.responses.rule_matching import matches_location
 from driftwarden.responses.selection import FindingSelector, SelectedFinding
 from driftwarden.responses.session import ResponseSession
 from driftwarden.responses.stored import StoredFinding
@@ -27,9 +28,14 @@ def find_matches(
     session: ResponseSession, selector: FindingSelector, rules: Sequence[IgnoreRule], *, is_ignored: bool
 ) -> list[SelectedFinding]:
     """Return the open or the ignored findings that the rules match, whichever rule file their stacks use."""
+    lookup = RuleLookup(rules)
     matches = []
     if selector.reports:
-        matches = _search_histories(session, selector.reports, rules, is_ignored=is_ignored)
+        # Many rules can name the same stacks.
+        scopes = {(rule.stack, rule.account, rule.region): rule for rule in rules}.values()
+        scanned = selector.reports.list_stacks(HISTORIES)
+        stacks = [stack for stack in scanned if any(rule.matches_stack(stack) for rule in scopes)]
+        matches = _search_histories(session, selector.reports, stacks, lookup, is_ignored=is_ignored)
 
     known = {item.id for item in matches}
     wanted = SuppressionKind.RULE if is_ignored else None
@@ -37,13 +43,18 @@ def find_matches(
         kind = None
         if item.suppression:
             kind = item.suppression.kind
-        if kind is wanted and item.id not in known and any(hides_finding(rule, item) for rule in rules):
+        if kind is wanted and item.id not in known and lookup.list_hiding(item):
             matches.append(item)
     return matches
 
 
 def _search_histories(
-    session: ResponseSession, bucket: ReportBucket, rules: Sequence[IgnoreRule], *, is_ignored: bool
+    session: ResponseSession,
+    bucket: ReportBucket,
+    stacks: Sequence[StackId],
+    rules: RuleLookup,
+    *,
+    is_ignored: bool,
 ) -> list[SelectedFinding]:
     """A report is loaded only if a rule matches a finding's location."""
 
@@ -58,25 +69,25 @@ def _search_histories(
         located = []
         for tracked in candidates:
             item = SelectedFinding.from_history(StoredFinding(stack, history, None, tracked))
-            if any(matches_location(rule, item) for rule in rules):
+            if any(matches_location(rule, item) for rule in rules.list_candidates(item)):
                 located.append(tracked)
 
         reports = load_reports_at(bucket, stack, (tracked.timeline.last_seen for tracked in located))
         return [StoredFinding(stack, history, reports[item.timeline.last_seen], item) for item in located]
 
-    scanned = bucket.list_stacks(HISTORIES)
-    stacks = [stack for stack in scanned if any(rule.matches_stack(stack) for rule in rules)]
     # Only this thread knows whether the caller has asked for hidden values.
     items = map(SelectedFinding.from_history, chain.from_iterable(map_concurrently(load, stacks)))
-    return [item for item in items if any(hides_finding(rule, item) for rule in rules)]
+    return [item for item in items if rules.list_hiding(item)]
 
 
 def select_ignored(control: ControlStore, findings: Sequence[SelectedFinding]) -> list[SelectedFinding]:
     """Return those of a stack's findings that a stored rule covers today. Raises StateError."""
     today = datetime.now(UTC).date()
     stored = control.load_rule_file().rules
-    rules = [rule for rule in stored if isinstance(rule, IgnoreRule) and not rule.has_expired(today)]
-    return [item for item in findings if any(hides_finding(rule, item) for rule in rules)]
+    rules = RuleLookup(
+        rule for rule in stored if isinstance(rule, IgnoreRule) and not rule.has_expired(today)
+    )
+    return [item for item in findings if rules.list_hiding(item)]
 
 
 def locate_rules(session: ResponseSession, stored: StoredFinding) -> StateLocation | SourceKind | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import product
 from pathlib import Path
 from typing import Final
 
@@ -17,6 +18,7 @@ from driftwarden.core.showing import HIDDEN
 from driftwarden.core.stacks import SourceKind
 from driftwarden.core.text_files import decode_text, read_text, replace_text
 from driftwarden.responses.rule_file import diff_rule_files, get_rule_file_body, save_rule_file
+from driftwarden.responses.rule_lookup import RuleLookup
 from driftwarden.responses.rule_matching import hides_finding, matches_location
 from driftwarden.responses.rule_text import append_rule, remove_ignore_rules
 from driftwarden.responses.selection import SelectedFinding
@@ -42,8 +44,17 @@ class RuleFileDraft:
         self._kind = kind
         self._write = write
         self._old = text
-        self._new = text
-        self._rules = self._parse(text)
+        self._kept = text
+        self._added: list[str] = []
+        rules = self._parse(text)
+        self._rules = RuleLookup(rules)
+        self._by_effect = {_get_effect(rule): rule for rule in reversed(rules)}
+
+    @property
+    def _new(self) -> str:
+        if not self._added:
+            return self._kept
+        return append_rule(self._kept, self._added)
 
     @property
     def has_changes(self) -> bool:
@@ -54,35 +65,44 @@ class RuleFileDraft:
         if expires:
             lines = [*lines, f"expires = {expires}"]
         (rule,) = self._parse(append_rule("", lines))
-        for existing in self._rules:
-            if _is_redundant(rule, existing):
+        effect = _get_effect(rule)
+        # A rule for all accounts or regions also covers this one's.
+        for account, region in product((rule.account, "*"), (rule.region, "*")):
+            if existing := self._by_effect.get(replace(effect, account=account, region=region)):
                 return existing
-        self._new = append_rule(self._new, lines)
-        self._rules.append(rule)
+        if self._added:
+            self._added.append("")
+        self._added += lines
+        self._rules.add(rule)
+        self._by_effect[effect] = rule
         return rule
 
     def list_other_values(self, item: SelectedFinding) -> list[IgnoreRule]:
         """Return the unexpired rules that pin another value at the finding's path."""
         today = datetime.now(UTC).date()
-        pinned = [rule for rule in self._rules if rule.conditions and not rule.has_expired(today)]
+        candidates = self._rules.list_candidates(item)
+        pinned = [rule for rule in candidates if rule.conditions and not rule.has_expired(today)]
         return [rule for rule in pinned if matches_location(rule, item) and not hides_finding(rule, item)]
 
     def list_longer_rules(self, rule: IgnoreRule, item: SelectedFinding) -> list[IgnoreRule]:
         """Return the file's rules that still hide the finding after a new rule has expired."""
         if rule.expires is None:
             return []
-        longer = [other for other in self._rules if other.expires is None or other.expires > rule.expires]
+        candidates = self._rules.list_candidates(item)
+        longer = [other for other in candidates if other.expires is None or other.expires > rule.expires]
         return [other for other in longer if hides_finding(other, item)]
 
     def remove(self, findings: Sequence[SelectedFinding], *, only_pinned: bool = False) -> list[IgnoreRule]:
         """Remove and return the rules that hide the findings. Raises UsageError if one of them has none."""
-        candidates = [rule for rule in self._rules if rule.conditions or not only_pinned]
+        by_number = {}
         for item in findings:
-            if not any(hides_finding(rule, item) for rule in candidates):
+            rules = [rule for rule in self._rules.list_hiding(item) if rule.conditions or not only_pinned]
+            if not rules:
                 verb = "accepts" if only_pinned else "suppresses"
                 raise UsageError(f"No rule in {self.location} {verb} the finding {item.id}.")
-        removed = [rule for rule in candidates if any(hides_finding(rule, item) for item in findings)]
-        self._new = remove_ignore_rules(self._old, removed)
+            by_number |= {rule.number: rule for rule in rules}
+        removed = [by_number[number] for number in sorted(by_number)]
+        self._kept = remove_ignore_rules(self._old, removed)
         return removed
 
     def build_diff(self) -> list[str]:
@@ -111,13 +131,9 @@ class RuleFileDraft:
         return [rule for rule in rules if isinstance(rule, IgnoreRule)]
 
 
-def _is_redundant(rule: IgnoreRule, existing: IgnoreRule) -> bool:
-    """Return whether an existing rule hides the same, in the rule's account and region or in all."""
-    if existing.account == "*":
-        rule = replace(rule, account="*")
-    if existing.region == "*":
-        rule = replace(rule, region="*")
-    return existing == replace(rule, number=existing.number, line=existing.line, reason=existing.reason)
+def _get_effect(rule: IgnoreRule) -> IgnoreRule:
+    """Return a key that is equal for rules that hide the same."""
+    return replace(rule, number=0, line=0, reason="")
 
 
 def open_local_rules(session: ResponseSession, file: Path) -> RuleFileDraft:

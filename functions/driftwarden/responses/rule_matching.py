@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from driftwarden.core.formatting.paths import matches_path
-from driftwarden.core.model import ABSENT
+from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.roles import shorten_role
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.rules.value_patterns import iter_matches
@@ -56,10 +56,18 @@ def _has_hidden_element(rule: IgnoreRule, item: SelectedFinding) -> bool:
     """
     if item.suppression is None or item.suppression.by != rule.suppression.by:
         return False
-    list_path = item.path[:-1]
-    if not has_ordered_elements(get_property(item.resource.resource_type, list_path)):
+    list_path = get_rule_path(item)
+    if list_path == item.path:
         return False
     return matches_location(replace(rule, path=rule.path[: len(list_path)]), item)
+
+
+def get_rule_path(item: SelectedFinding) -> PropertyPath:
+    """Return a finding's path. For a suppressed element of an ordered list, return the list's path."""
+    list_path = item.path[:-1]
+    if item.suppression and has_ordered_elements(get_property(item.resource.resource_type, list_path)):
+        return list_path
+    return item.path
 
 
 def is_written_by(item: SelectedFinding, role: str) -> bool:

@@ -73,6 +73,7 @@ class SelectedFinding:
         tracked = stored.tracked
         if tracked is None:
             raise UsageError(describe_unknown_id(stored.id))
+        finding = stored.finding
         resource = ResourceState(
             logical_id=tracked.logical_id,
             resource_type=tracked.type,
@@ -83,8 +84,8 @@ class SelectedFinding:
         return cls(
             stored=stored,
             id=stored.id,
-            finding=stored.finding,
-            details=convert_tracked(stored.id, tracked, stored.finding),
+            finding=finding,
+            details=convert_tracked(stored.id, tracked, finding),
             resource=resource,
             path=parse_path(tracked.path),
             level=tracked.level,
@@ -93,23 +94,27 @@ class SelectedFinding:
         )
 
     @classmethod
-    def from_scan(
-        cls, stored: StoredFinding, state: StackState, report: StackReport, finding: Finding
-    ) -> SelectedFinding:
-        """Convert a finding of the command's own scan. `stored` gives only its stack."""
-        result = next((item for item in report.resources if item.logical_id == finding.logical_id), None)
-        return cls(
-            stored=replace(stored, tracked=None),
-            id=finding.id,
-            finding=finding,
-            details=FindingView.from_finding(finding, result),
-            resource=state.records[finding.logical_id],
-            path=finding.path,
-            level=finding.severity.level,
-            suppression=finding.suppression,
-            state=state,
-            has_unfinished_deploy=bool(report.during_deploy) or not state.is_stable,
-        )
+    def list_from_scan(
+        cls, stored: StoredFinding, state: StackState, report: StackReport
+    ) -> list[SelectedFinding]:
+        """Convert the findings of the command's own scan. `stored` gives only their stack."""
+        results = {item.logical_id: item for item in report.resources}
+        has_unfinished_deploy = bool(report.during_deploy) or not state.is_stable
+        return [
+            cls(
+                stored=replace(stored, tracked=None),
+                id=finding.id,
+                finding=finding,
+                details=FindingView.from_finding(finding, results.get(finding.logical_id)),
+                resource=state.records[finding.logical_id],
+                path=finding.path,
+                level=finding.severity.level,
+                suppression=finding.suppression,
+                state=state,
+                has_unfinished_deploy=has_unfinished_deploy,
+            )
+            for finding in report.findings
+        ]
 
     @property
     def stack(self) -> StackId:
@@ -150,7 +155,7 @@ class FindingSelector(ABC):
         owners = [self._find_owner(group[0]) for group in groups]
         located = map_concurrently(lambda pair: self._locate_ids(*pair), zip(owners, groups, strict=True))
 
-        stacks = [stack for name in names if name not in ids for stack in self._find_stacks(name)]
+        stacks = [stack for name in names if not is_finding_id(name) for stack in self._find_stacks(name)]
         whole = map_concurrently(self._load_stored, sorted(set(stacks)))
         return [*chain.from_iterable(located), *map(Target, whole)]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property
 
 from driftwarden.aws.error_codes import is_denied
 from driftwarden.cli.lookup.findings import find_finding_stack
@@ -80,13 +80,13 @@ class ScanningSelector(FindingSelector):
         scans = run_scan(source, states, build_scan_settings(source, rules, self._snapshots))
         for group, scan in zip(by_stack.values(), scans, strict=True):
             report = scan.report
-            convert = partial(SelectedFinding.from_scan, group[0].stored, scan.state, report)
-            found = list(map(convert, report.findings))
+            found = SelectedFinding.list_from_scan(group[0].stored, scan.state, report)
             self.scanned += found
             ids = [target.id for target in group if target.id]
             named, _ = select_open_findings(source, ids, report)
+            by_id = {item.id: item for item in reversed(found)}
             for finding in named:
-                yield replace(convert(finding), is_named=True)
+                yield replace(by_id[finding.id], is_named=True)
             if len(ids) < len(group):
                 _warn_if_incomplete(source, report)
                 yield from (item for item in found if not item.suppression)

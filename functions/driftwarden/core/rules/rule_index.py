@@ -19,16 +19,21 @@ R = TypeVar("R", bound=FileRule)
 class RuleIndex(Generic[R]):
     """Rules by the logical id that they name. A rule with a pattern or a construct path is always tried."""
 
-    def __init__(self, rules: Sequence[R]) -> None:
-        self._rules = rules
+    def __init__(self, rules: Sequence[R] = ()) -> None:
+        self._rules: list[R] = []
         self._positions_by_id: dict[str, list[int]] = {}
         self._other_positions: list[int] = []
-        for position, rule in enumerate(rules):
-            if not rule.logical_id.isalnum():
-                self._other_positions.append(position)
-                continue
-            for name in {rule.logical_id, to_public_id(rule.logical_id)}:
-                self._positions_by_id.setdefault(name, []).append(position)
+        for rule in rules:
+            self.add(rule)
+
+    def add(self, rule: R) -> None:
+        position = len(self._rules)
+        self._rules.append(rule)
+        if not rule.logical_id.isalnum():
+            self._other_positions.append(position)
+            return
+        for name in {rule.logical_id, to_public_id(rule.logical_id)}:
+            self._positions_by_id.setdefault(name, []).append(position)
 
     def select(self, record: ResourceState) -> list[R]:
         """Return the rules for which `matches_resource` is true, in their order."""

@@ -21,6 +21,7 @@ from driftwarden.core.finding_ids import complete_id, compute_finding_id, requir
 from driftwarden.core.findings import Finding, SuppressionKind
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.formatting.safe_json import to_json_value
+from driftwarden.core.grouping import group_by
 from driftwarden.core.model import ABSENT
 from driftwarden.core.stacks import StackId
 from driftwarden.core.unknown_values import has_masked, to_plain_masks
@@ -50,25 +51,27 @@ def select_findings(ids: Iterable[str], findings: Sequence[Finding]) -> list[Fin
     selected = []
     # Reversed, so that the first of several findings with one id wins.
     by_id = {finding.id: finding for finding in reversed(findings)}
+    ambiguities = explain_ambiguous_ids(findings)
     for text in sorted(set(ids)):
         require_full_id(text)
-        finding = by_id[complete_id(text, by_id)]
-        if reason := explain_ambiguity(finding, findings):
+        finding = by_id.get(text) or by_id[complete_id(text, by_id)]
+        if reason := ambiguities.get(finding.id):
             raise UsageError(f"The id {text} cannot be used, because {reason}: {format_location(finding)}")
         selected.append(finding)
     return selected
 
 
-def explain_ambiguity(finding: Finding, findings: Sequence[Finding]) -> str:
-    """Return why a finding's id cannot select it from the `findings` of its scan, or "" if the id can."""
-    siblings = [item for item in findings if item.logical_id == finding.logical_id]
-    position = [item.id for item in siblings].index(finding.id)
-    if _list_identities(siblings)[position] is not None:
-        return ""
-    return (
-        "the finding's path has a masked key and cannot be told apart from similar findings. Select the "
-        "whole stack, or pass the path to --only"
-    )
+def explain_ambiguous_ids(findings: Sequence[Finding]) -> dict[str, str]:
+    """Return why an id cannot select its finding from the `findings` of a scan, for each such id."""
+    reasons = {}
+    for siblings in group_by(findings, lambda item: item.logical_id).values():
+        for finding, identity in zip(siblings, _list_identities(siblings), strict=True):
+            if identity is None:
+                reasons[finding.id] = (
+                    "the finding's path has a masked key and cannot be told apart from similar findings. "
+                    "Select the whole stack, or pass the path to --only"
+                )
+    return reasons
 
 
 def _list_identities(findings: Iterable[Finding]) -> list[str | None]:
