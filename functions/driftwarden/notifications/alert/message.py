@@ -21,6 +21,8 @@ MAX_BYTES: Final = 200_000
 """Leaves a margin below the SNS limit of 262,144 bytes. Both include the message attributes."""
 MAX_SUBJECT_LENGTH: Final = 100
 _MIN_NAME_LENGTH: Final = 32
+_TITLE_AFTER_LEAD: Final = 15
+"""After a `Headline.lead`, a name gives way to this much of a title, but is not cut below this length."""
 _END_OF_CLAUSE: Final = re.compile(r"; |, (?:and|but|not|on|so) |$")
 _LABEL: Final = re.compile(r"^[\w ,]{,42}: ")
 """The start of a headline that says what happened or what to do, such as `REOPENS ACCESS, undo: `."""
@@ -61,16 +63,18 @@ class Headline(NamedTuple):
         detail: A resource or a cause. It follows `text` in parentheses, if there is room.
         counts: What else the alert is about, such as `, 2 more`. If room is short, it is dropped after
             `detail`.
+        lead: Words before `text` that explain the subject's severity. `text` is shortened to keep them.
     """
 
     text: str
     detail: str = ""
     counts: str = ""
+    lead: str = ""
 
     @property
     def min_length(self) -> int:
         """The length needed to show `detail` and `counts` after only the first clause of `text`."""
-        return len(self._list_texts()[0] + self._format_detail() + self.counts)
+        return len(self.lead + self._list_texts()[0] + self._format_detail() + self.counts)
 
     def format(self, limit: int = 255) -> str:
         """Return the headline in at most `limit` characters.
@@ -78,6 +82,9 @@ class Headline(NamedTuple):
         The last clauses of `text` are dropped first, then `detail`, then `counts`. Only if the first clause
         alone is too long is it cut, and ends with `...`.
         """
+        return self.lead + self._format_after_lead(limit - len(self.lead))
+
+    def _format_after_lead(self, limit: int) -> str:
         detail = self._format_detail()
         for end in (detail + self.counts, self.counts, detail, ""):
             for text in reversed(self._list_texts()):
@@ -130,6 +137,9 @@ def _format_start(level: str, kind: str, name: str, summary: Headline, location:
     name = _NESTED_STACK_NAME.sub(r"\1", format_name(name, "a stack"))
     room = MAX_SUBJECT_LENGTH - len(head) - len(place)
     label = "".join(_LABEL.findall(summary.text))
-    min_length = min(_MIN_NAME_LENGTH, room - len(f"{label}..."))
-    name = shorten_middle(name, max(room - len(summary.text + summary.counts), min_length))
+    spare = room - len(f"{summary.lead}{label}...")
+    if summary.lead:
+        spare = max(spare - _TITLE_AFTER_LEAD, _TITLE_AFTER_LEAD)
+    needed = len(summary.lead + summary.text + summary.counts)
+    name = shorten_middle(name, max(room - needed, min(_MIN_NAME_LENGTH, spare)))
     return f"{head}{name}{place}"

@@ -402,3 +402,18 @@ def test_long_stack_name_does_not_push_the_verb_out_of_a_subject(label: str) -> 
     headline = Headline(f"{label}: the policy denies everyone all access")
     subject = format_subject("critical", "revert", 90 * "S", headline, "999999999999 ap-southeast-2")
     assert f" ap-southeast-2: {label}: " in subject
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("Shop", "Shop us-east-1: 1 critical edit still open; reverted: administrator access is..."),
+        ("checkout-api-production-eu-central", "1 critical edit still open; reverted: administrator..."),
+    ],
+)
+def test_subject_shortens_what_ended_after_the_open_critical_edits(name: str, expected: str) -> None:
+    text = "reverted: administrator access is granted to every principal"
+    headline = Headline(text, "ApiRole", lead="1 critical edit still open; ")
+    subject = format_subject("critical", "ended", name, headline, "us-east-1")
+    assert subject.endswith(expected)
+    assert len(subject) <= MAX_SUBJECT_LENGTH
