@@ -30,7 +30,7 @@ REPLACE_LEAKED_KEY: Final = (
     "An access key has leaked. Keep AWS's quarantine policy attached, deactivate the key, review its use in "
     "CloudTrail, and follow the AWS Support case"
 )
-REVIEW_ACCESS: Final = "Check in CloudTrail and in the resource's access logs what the access was used for"
+REVIEW_ACCESS: Final = "Check in CloudTrail and the resource's logs what the access was used for"
 DRIFT_AWARE_CHANGE_SET: Final = (
     "A change set with `--deployment-mode REVERT_DRIFT` may also recreate it, but acts on the whole stack: "
     "it overwrites accepted and ignored values, and can remove what other stacks attached. Review it first"

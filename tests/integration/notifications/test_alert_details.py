@@ -150,7 +150,7 @@ class TestAuthor:
         (alert,) = [alert for alert in fleet.run(5 / 60) if alert["topic"] == "alerts"]
         assert "It is not known yet who made the edit" in alert["text"]
         assert "unknown" not in alert["text"]
-        assert "and then open the details: driftwarden scan Web --account" in alert["text"]
+        assert "scan in 15 minutes: driftwarden scan Web --account" in alert["text"]
 
     def test_known_author_needs_no_second_look(self, fleet: CreationFleet) -> None:
         set_rule(fleet, "Intruder", "0.0.0.0/0", 22)

@@ -173,7 +173,7 @@ def test_acceptance_keeps_the_stack_from_looking_clean(stack: WatchedStack) -> N
     stack.live["Queue"] = 30
     alert, _, email = scan(stack)
     assert (alert["kind"], alert["scan"]["suppressed"]) == ("resolved", {"critical": 1})
-    assert ("Accepted or ignored findings: 1 critical." in email, "No action" in email) == (True, False)
+    assert ("Suppressed findings: 1 critical." in email, "No action" in email) == (True, False)
     for options in ((), *(("--format", name) for name in ("markdown", "junit", "sarif"))):
         output = invoke_cli_without_capsys("drift", "Shop", *stack.options, *options).out
         assert re.search(rf"accepted by {CALLER}\b.*critical", output), options

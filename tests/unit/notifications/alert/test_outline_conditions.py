@@ -320,7 +320,7 @@ def test_introduction(
             NEW,
             [OPEN, make_other(LOW, state=FindingState.ACCEPTED)],
             CLEAN,
-            ["Accepted or ignored findings: 1 low."],
+            ["Suppressed findings: 1 low."],
         ),
         (NEW, [OPEN], make_scan(make_unread_queue()), ["Resources that were not fully compared: 1."]),
         (NEW, [OPEN], make_scan(make_queue(), **DEPLOYING), ["A stack update was running during the scan."]),
