@@ -17,6 +17,7 @@ DECIDING_PACKAGES = (
 )  # fmt: skip
 DECIDING_MODULES = {
     "cli/commands/compare/run.py",
+    "cli/commands/explain/earlier_values.py",
     "cloudtrail/attribution/author_finder.py",
     "findings/authors/recording.py",
     "findings/edit_keys.py",

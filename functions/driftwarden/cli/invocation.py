@@ -10,6 +10,7 @@ import click
 
 from driftwarden.cli.command_line import advise_on_region
 from driftwarden.core.errors import DriftwardenError, summarize_error
+from driftwarden.core.showing import shows_values
 
 if TYPE_CHECKING:
     from driftwarden.aws.clients import Clients
@@ -65,6 +66,7 @@ class Invocation:
             on_confirm=self._count_confirmation,
             is_quiet=self.is_quiet,
             printed=self._printed,
+            how_to_read=_advise_on_hidden_values(),
         )
 
     def _count_confirmation(self) -> None:
@@ -82,6 +84,15 @@ class Invocation:
         from driftwarden.cli.output.console import ConsoleOutput
 
         return ConsoleOutput(json=False, redactor=self.redactor)
+
+
+def _advise_on_hidden_values() -> str:
+    if shows_values():
+        return "Your credentials could not read the stored text, or it has expired."
+    context = click.get_current_context(silent=True)
+    if context and any(parameter.name == "show_values" for parameter in context.command.params):
+        return "To print it, add --show-values."
+    return "To print it, run `driftwarden explain ID --show-values`."
 
 
 def describe_error(error: Exception) -> Sequence[str]:

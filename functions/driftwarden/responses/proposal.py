@@ -11,7 +11,8 @@ from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError, StateWriteUnconfirmed, UsageError
 from driftwarden.core.grouping import group_by
 from driftwarden.core.stacks import StackId
-from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState
+from driftwarden.findings.model.author import AuthorState
+from driftwarden.findings.model.finding import SUPPRESSED_STATES, FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.responses.fields import normalize_expiry
@@ -27,12 +28,14 @@ class ProposalResult:
 
     Attributes:
         still_open: The proposal's findings that are open after the rescan, with their previewed values.
+        awaits_author: The ids of those that a rule with `by` covers once CloudTrail confirms their author.
         is_rescanned: Whether they were all checked again. If not, `still_open` may be incomplete.
         closed: A sentence for each of them that has closed because its value is no longer drift, by id.
         notes: What to expect from now on. The session's output has them too.
     """
 
     still_open: Sequence[SelectedFinding] = ()
+    awaits_author: Collection[str] = ()
     is_rescanned: bool = False
     closed: Mapping[str, str] = field(default_factory=dict)
     notes: Sequence[str] = ()
@@ -133,6 +136,7 @@ def rescan_findings(
             return error
 
     states: dict[str, FindingState] = {}
+    waiting: set[str] = set()
     closed: dict[str, str] = {}
     unknown = set(stacks)
     by_stack = group_by(findings, lambda item: item.stack)
@@ -142,6 +146,7 @@ def rescan_findings(
             session.out.warn(f"the result of the scan of {stack.description} is unknown. {history}")
             continue
         states |= {history.get_id(finding): finding.state for finding in history.open_findings}
+        waiting.update(map(history.get_id, filter(_awaits_author, history.open_findings)))
         closed |= describe_closed(history, by_stack.get(stack, ()))
         unknown.remove(stack)
 
@@ -154,13 +159,33 @@ def rescan_findings(
             unknown.add(item.stack)
         elif item.id in states:
             still_open.append(item)
-    return ProposalResult(still_open=still_open, is_rescanned=not unknown, closed=closed)
+    return ProposalResult(
+        still_open=still_open,
+        awaits_author=waiting.intersection(item.id for item in still_open),
+        is_rescanned=not unknown,
+        closed=closed,
+    )
+
+
+def _awaits_author(finding: TrackedFinding) -> bool:
+    """Return whether a rule with `by` covers the value, and CloudTrail can still confirm that rule's role."""
+    author = finding.attribution.author
+    roles = finding.assessment.rule_roles
+    if not (roles and author) or author.state is not AuthorState.PENDING or author.lookup_error == "denied":
+        return False
+    return all(writer.is_among(roles) for writer in author.identities) and author.keeps_only_parts_of(roles)
 
 
 def confirm_hidden(session: ResponseSession, findings: Sequence[SelectedFinding]) -> ProposalResult:
     """Run the scanners of findings that were just accepted or ignored, and warn of each that stays open."""
     result = rescan_findings(session, {item.stack for item in findings}, findings)
     for item in result.still_open:
+        if item.id in result.awaits_author:
+            session.out.warn(
+                f"the ignore rule applies to {item.location} once CloudTrail confirms that the rule's role "
+                "made this edit, which can take 15 minutes. The finding stays open until a scan after that."
+            )
+            continue
         command = format_cli_command(session.deployment_name, "explain", item.id)
         session.out.warn(
             f"{item.location} is still open after a new scan. `{command}` shows its current value."

@@ -124,7 +124,7 @@ def _load_state(source: CommandSession, target: Target) -> StackState:
             time = format_time(stored.tracked.timeline.since)
             raise UsageError(
                 f"The finding closed at {time}: {stored.tracked.end_reason}. Nothing was changed."
-            ) from error
+            ) from None  # With a denial as its cause, the error would start by asking for more access.
         message = f"No scheduled scan reports {target.id} as open."
         if similar := find_similar(target.id, stored.history.findings_by_id.keys() - {target.id}):
             message += f" Did you mean: {similar[0]}?"

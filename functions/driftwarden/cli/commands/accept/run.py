@@ -16,6 +16,7 @@ from driftwarden.core.formatting.lines import StyledLine
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.grouping import group_by
+from driftwarden.core.showing import shows_values
 from driftwarden.reports.text import format_entry
 from driftwarden.responses.accept import (
     AcceptanceProposal,
@@ -72,6 +73,8 @@ def _accept(session: CommandSession, options: AcceptOptions) -> int:
 def _withdraw(session: CommandSession, options: AcceptOptions) -> int:
     proposal = propose_acceptance_withdrawal(CallerSession(session), options.names)
     print_diff(session, proposal.diff)
+    if shows_values():
+        session.out.print_lines(_format_findings(session, proposal.findings))
     for stack, _, logical_id, entry in proposal.acceptances:
         session.out.print_line(f"{logical_id}:{format_path(entry.path)} in stack {stack.description}")
         session.out.print_line(f"        accepted by {entry.accepted_by}: {entry.reason or 'no reason'}")
