@@ -1165,3 +1165,15 @@ def test_diff_escapes_a_live_values_invisible_characters(shop: Shop) -> None:
     shop.deploy(function("Description: old"))
     shop.edit("Worker", {"Description": "new\u202etext"})
     assert "new\\u202etext" in json.loads(shop.run("--show-values", "--json").out)["diff"]
+
+
+@pytest.mark.parametrize("options", [(), ("--json",)])
+@pytest.mark.parametrize("edit", [{"Description": "Plum new"}, {"Timeout": 9}])
+def test_hidden_diff_is_explained_once(shop: Shop, edit: dict[str, Any], options: tuple[str, ...]) -> None:
+    shop.deploy(function("Description: Plum old", "Timeout: 5"))
+    shop.edit("Worker", edit)
+    result = shop.run(*options)
+    output = " ".join(result.output.split())
+    assert "Plum" not in output
+    assert output.count("is hidden because it could be a password") == 1
+    assert result.out.count("--show-values") == 1

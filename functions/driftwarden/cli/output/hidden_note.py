@@ -23,8 +23,8 @@ class HiddenValueNote:
 
     def add_line(self, text: str) -> None:
         """Take a printed line. The names of its value can be in the headings above it."""
-        if _OPTION in text:  # The output has more exact advice of its own.
-            self._how_to_read = ""
+        if _OPTION in text:
+            self._leave_advice_to_output()
         if HIDDEN in text:
             self._has_hidden = True
             if not self._is_showable:
@@ -38,6 +38,13 @@ class HiddenValueNote:
     def add_document(self, chunk: bytes) -> None:
         """Take a part of a document, such as JSON. Its lines do not show whose value is hidden."""
         self._has_hidden = self._has_hidden or HIDDEN.encode() in chunk
+        if _OPTION.encode() in chunk:
+            self._leave_advice_to_output()
+
+    def _leave_advice_to_output(self) -> None:
+        """An output that names the option has hidden something, as `keep` does with a whole diff."""
+        self._has_hidden = True
+        self._how_to_read = ""
 
     def describe(self) -> str:
         """Return the note, or "" if no value was hidden."""

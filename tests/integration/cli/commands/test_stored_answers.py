@@ -10,6 +10,7 @@ import pytest
 
 from tests.support import clock
 from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
+from tests.support.cli.terminal import invoke_on_terminal
 from tests.support.memory import commands
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import ACCOUNT, build_client_error
@@ -118,6 +119,25 @@ class TestHiddenValues:
             output = flatten(result)
             assert (output.count(WHY), output.count(advice), PUBLISHES in output) == (1, 1, is_showable)
             assert "Plum" not in output and "did not find the difference" not in output
+
+    @pytest.mark.parametrize("options", [(), ("--show-values",)])
+    def test_walk_through_shows_or_explains_them_before_it_asks(
+        self, stack: SingleResource, options: tuple[str, ...]
+    ) -> None:
+        stack.scan(function(TABLE="Plum new"))
+        command = [
+            "drift",
+            "Shop",
+            "--source",
+            "cloudformation",
+            "--interactive",
+            *commands.BUCKETS,
+            *options,
+        ]
+        result = invoke_on_terminal(command, ["a", "agreed", "n", "q"])
+        before, _, after = flatten(result).partition("[a]ccept")
+        assert ("Plum new" in after, "(hidden" in after) == (bool(options), not options)
+        assert (WHY in before, WHY in after) == (not options, False)
 
     def test_note_stays_out_of_a_document(self, stack: SingleResource) -> None:
         stack.scan(function(TABLE="Plum new"))
