@@ -18,6 +18,7 @@ DECIDING_PACKAGES = (
 DECIDING_MODULES = {
     "cli/commands/compare/run.py",
     "cli/commands/explain/earlier_values.py",
+    "cli/output/progress.py",  # Its `live` is the display of Rich.
     "cloudtrail/attribution/author_finder.py",
     "findings/authors/recording.py",
     "findings/edit_keys.py",
