@@ -104,6 +104,10 @@ def test_rule_still_applies_without_a_usable_key(stack: SingleResource) -> None:
 
 
 def test_scan_without_a_pinned_value_does_not_read_the_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    # The stack's page reads it later, to sign its inputs.
+    monkeypatch.setattr(
+        "scan_stack.storage.update_page", lambda context, comparison, history, report: history
+    )
     queue = SingleResource(monkeypatch, "AWS::SQS::Queue", {"DelaySeconds": 5})
     queue.scan({"DelaySeconds": 6})
     assert queue.account.reads
