@@ -62,7 +62,7 @@ def test_viewers_get_no_text_and_no_hash_that_tests_a_guess(
 ) -> None:
     ids = edit(cloud)
     outputs = {"alert": cloud.alerts} | read_viewable(cloud)
-    assert cloud.alerts.count("--show-values") == 1
+    assert "See values and respond" in cloud.alerts
     assert cloud.revert(findings=[ids[location]]) == ["UpdateFunctionConfiguration"]
     assert (cloud.get_variables() == {"DB_PASS_PROD": "Plum old"}) is (location == VARIABLE)
 

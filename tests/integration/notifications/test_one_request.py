@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -61,6 +62,7 @@ def test_request_with_two_severities_is_one_edit(new_fleet: Shops) -> None:
     assert any(
         f" {edit} {ids['DelaySeconds']} --" in step and "revert" in step for step in alert["nextSteps"]
     )
+    assert f'{{"findings": {json.dumps(edit.split())},' in alert["text"]
 
     log = b"".join(body for key, body in fleet.account.objects.items() if key.startswith("events/"))
     assert log.decode().count(f'"requestId":"{event_id}"') == 2

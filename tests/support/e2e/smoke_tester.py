@@ -120,7 +120,7 @@ class ScriptedTester:
         ec2.modify_security_group_rules(GroupId=group, SecurityGroupRules=[change])
 
     def _open_link(self, label: str) -> None:
-        (identifier,) = re.findall(rf"{label} \(.*\): https://\S+[=/](\S+)", self._alert)
+        (identifier,) = re.findall(rf"{label}(?: \(.*\))?: https://\S+[=/](\S+)", self._alert)
         if label == "CloudTrail event":
             search = [{"AttributeKey": "EventId", "AttributeValue": identifier}]
             (event,) = self._connect("cloudtrail").lookup_events(LookupAttributes=search)["Events"]

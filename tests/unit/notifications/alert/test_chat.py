@@ -50,7 +50,7 @@ def test_most_severe_finding_comes_first(scan: SinkHarness) -> None:
 def test_long_message_is_truncated_with_count(scan: SinkHarness) -> None:
     scan(*(make_drifted(f"Queue{number}", "v" * 100) for number in range(90)))
     (message,) = _receive_messages(scan)
-    assert "82 more edits in the report." in message["content"]["description"]
+    assert "... and 82 more edits." in message["content"]["description"]
 
 
 def test_markup_is_escaped(scan: SinkHarness) -> None:
