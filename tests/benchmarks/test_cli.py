@@ -1,4 +1,4 @@
-"""Measure `driftwarden drift` against a sequential reader, through the shared latency proxy."""
+"""Measure `driftwarden drift` from its start to its exit, through the shared latency proxy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from tests.benchmarks.proxied_emulator import (
     ProxiedEmulator,
     start_proxy,
 )
-from tests.benchmarks.sequential import time_sequential_reads
 from tests.benchmarks.sizes import choose
 
 
@@ -27,18 +26,8 @@ def proxied(emulator: Emulator) -> Iterator[ProxiedEmulator]:
 
 @pytest.mark.parametrize("milliseconds", choose(tiny=[40], full=[0, 40]))
 @pytest.mark.parametrize("times", choose(tiny=[1], full=[1, 5]))
-def test_cli_against_sequential_reads(
-    record: Record, proxied: ProxiedEmulator, times: int, milliseconds: int
-) -> None:
+def test_whole_command(record: Record, proxied: ProxiedEmulator, times: int, milliseconds: int) -> None:
     proxied.call_proxy(f"/delay/{milliseconds}")
-    resources = times * RESOURCES
-    used = proxied.scan(resources)
-    # Extrapolate from a sample: reading every resource takes minutes.
-    sample = proxied.records[:: choose(tiny=5, full=50 if milliseconds else 10)]
-    sequential = time_sequential_reads(sample, proxied.emulator.client) / len(sample) * resources
-    record(
-        f"drift, {times * 300} resources at {milliseconds} ms",
-        **asdict(used),
-        one_by_one=round(sequential, 1),
-        ratio=round(sequential / used.seconds, 1),
-    )
+    used = proxied.scan(times * RESOURCES)
+    assert used.requests > times * RESOURCES
+    record(f"drift, {times * 300} resources at {milliseconds} ms", **asdict(used))

@@ -225,6 +225,24 @@ def use_edited_stack(size: int, folder: Path) -> Iterator[tuple[str, Callable[[]
             "`drift --revert --dry-run`",
             command("drift", "Shop", "--revert", "--dry-run", status=0, expected="61 -> 30"),
         )
+        accepted = folder / "accepted.toml"
+        accept = command(
+            "accept",
+            "Shop",
+            "--ignore-file",
+            accepted,
+            "--reason",
+            "tuned",
+            "--yes",
+            status=0,
+            expected="Wrote",
+        )
+
+        def accept_into_new_file() -> bool:
+            accepted.unlink(missing_ok=True)
+            return accept()
+
+        yield "`accept --ignore-file`", accept_into_new_file
         yield "`keep`", command("keep", "Shop", "--template", template, status=0, expected="Timeout: 61")
         yield "`predeploy`", command("predeploy", changed, "Shop", status=1, expected="Queue1")
 
