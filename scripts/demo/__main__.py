@@ -1,7 +1,8 @@
 """`make demo`: follow one edit from its alert to a verified revert, on a local AWS emulator.
 
 It shows what each user sees. On-call gets the SNS alert, a security reviewer reads the JSON report in S3, and
-an operator approves the revert with the input for the Step Functions console.
+an operator approves the revert with the input for the Step Functions console. On-call then accepts a second
+edit without the CLI.
 """
 
 from __future__ import annotations
@@ -10,7 +11,6 @@ import json
 import re
 import shlex
 import sys
-from functools import partial
 from pathlib import Path
 from textwrap import indent
 from typing import Any, Final
@@ -19,6 +19,7 @@ import click
 
 from driftwarden.gate.documents import RunStatus
 from scripts.demo.cli import run_cli
+from scripts.demo.console import find_machine, list_inputs, open_page, read_output, run_execution
 from scripts.demo.excerpts import format_excerpt, shorten_links
 from scripts.demo.sample_stack import SampleStack
 from scripts.demo.sandbox import STACK, open_ssh, raise_timeout
@@ -27,7 +28,6 @@ from scripts.emulator.deployment import Deployment
 from scripts.emulator.event_history import ALICE, BOB
 from scripts.emulator.sample_stacks import STATE_BUCKET, SampleStacks, Stack
 from scripts.emulator.server import ROOT, Emulator
-from scripts.polling import poll
 
 _CONFIGURATION: Final = Path(__file__).with_name("watched-stacks.toml")
 _CDKD_STACK: Final = "Billing"
@@ -37,7 +37,7 @@ _REPORT_KEYS: Final = (
     *("IpProtocol", "FromPort", "ToPort", "CidrIp", "level", "reason", "who", "person", "role"),
 )
 _OPERATOR_FIELDS: Final = {"decidedBy": "carol@example.com", "reason": "SSH must stay closed"}
-_EXECUTION_TIMEOUT_SECONDS: Final = 600
+_ON_CALL_FIELDS: Final = {"name": "dana@example.com", "reason": "invoices take longer since the import"}
 
 
 class Demo:
@@ -53,13 +53,14 @@ class Demo:
         self._edit(group, queue)
         deployment = self._deployment
         inbox = Inbox(self._emulator.client("sqs"), deployment.alerts_queue, deployment.approvals_queue)
-        alert = self._read_alert(inbox)
+        alert, lesser = self._read_alerts(inbox)
         self._read_report(alert["report"]["uri"])
         self._request_revert(alert["revertRequest"]["findings"])
         self._approve(inbox)
         self._read_outcome(inbox)
         self._check_port(group)
         self._save_page(page_folder)
+        self._accept(format_message(lesser), page_folder)
 
     def _deploy(self) -> tuple[str, str]:
         """Return the physical ids of the security group and of the queue."""
@@ -95,7 +96,7 @@ class Demo:
             "On AWS, CloudTrail records who did that. Here, the demo writes the records."
         )
 
-    def _read_alert(self, inbox: Inbox) -> dict[str, Any]:
+    def _read_alerts(self, inbox: Inbox) -> tuple[dict[str, Any], dict[str, Any]]:
         self._progress.print_step("The scanners run, and on-call gets an SNS alert for each stack")
         self._run_command("scan", STACK, _CDKD_STACK, status=1)
         alert = inbox.wait_for("The first alert", lambda body: body.get("stack") == STACK)
@@ -108,7 +109,7 @@ class Demo:
         )
         if "revertRequest" not in alert:
             raise CheckFailed("The alert offers no revert.")
-        return alert
+        return alert, lesser
 
     def _read_report(self, uri: str) -> None:
         self._progress.print_step("A security reviewer reads the JSON report in S3")
@@ -131,27 +132,19 @@ class Demo:
         if not found:
             raise CheckFailed("The approval request has no input for the Step Functions console.")
         machine, offered_input = found.groups()
-        decision = json.dumps(json.loads(offered_input) | _OPERATOR_FIELDS)
+        decision = json.loads(offered_input) | _OPERATOR_FIELDS
         self._progress.print_detail(
             "\nOn AWS, the operator must not be the requester. The emulator has no console, so the demo\n"
             f"starts {machine.rpartition(':')[2]} through the API, with the Approve input filled in:"
         )
-        self._print_quote(decision)
+        self._paste_input(machine, decision, "summary")
 
-        output = self._run_execution(machine, decision)
+    def _paste_input(self, machine: str, execution_input: dict[str, Any], field: str) -> None:
+        """Start a state machine, and print the field of its output that is meant for people."""
+        self._print_quote(json.dumps(execution_input))
+        output = read_output(run_execution(self._emulator.client("stepfunctions"), machine, execution_input))
         self._progress.print_detail("\nThe execution's output says:")
-        self._print_quote(output["summary"])
-
-    def _run_execution(self, machine: str, execution_input: str) -> dict[str, Any]:
-        """Start a state machine, as the console's Start execution button does, and return its output."""
-        client = self._emulator.client("stepfunctions")
-        arn = client.start_execution(stateMachineArn=machine, input=execution_input)["executionArn"]
-        describe = partial(client.describe_execution, executionArn=arn)
-        poll(lambda: describe()["status"] != "RUNNING", _EXECUTION_TIMEOUT_SECONDS)
-        execution = describe()
-        if execution["status"] != "SUCCEEDED":
-            raise CheckFailed(f"{arn} has the status {execution['status']}. {execution.get('cause', '')}")
-        return dict(json.loads(execution["output"]))
+        self._print_quote(output[field])
 
     def _read_outcome(self, inbox: Inbox) -> None:
         self._progress.print_step("A separate function reverts the edit, and the operator gets the outcome")
@@ -171,6 +164,20 @@ class Demo:
         self._run_command("status", "--format", "html", "-o", f"{folder}/")
         self._progress.print_detail(f"Open {(folder / 'index.html').resolve().as_uri()}")
 
+    def _accept(self, email: str, folder: Path) -> None:
+        self._progress.print_step("On-call accepts the timeout, with only the email and the AWS console")
+        page = open_page(self._emulator.client("s3"), email)
+        file = folder / "respond.html"
+        file.write_text(page, encoding="utf-8")
+        self._progress.print_detail(
+            f"The alert links this page, with the stack's values: {file.resolve().as_uri()}\n"
+            "On-call copies its Accept input, fills in a name and a reason, and starts the execution:"
+        )
+        (offered,) = list_inputs(page, "accept")
+        self._paste_input(find_machine(page, "respond"), offered | _ON_CALL_FIELDS, "message")
+        self._progress.print_detail("\nNo edit is open now:")
+        self._run_command("scan", STACK, _CDKD_STACK)
+
     def _print_quote(self, text: str) -> None:
         self._progress.print_detail("\n" + indent(shorten_links(text).rstrip(), "| ", lambda _: True))
 
@@ -182,7 +189,7 @@ class Demo:
 @click.command()
 @click.argument("page_folder", type=Path, default="demo-report")
 def main(page_folder: Path) -> None:
-    """Run the demo, and save the status page in PAGE_FOLDER."""
+    """Run the demo, and save its pages in PAGE_FOLDER."""
     progress = ProgressPrinter()
     progress.print_step("Deploy two stacks and Driftwarden to a local AWS emulator (the slowest step)")
     try:
