@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import tomllib
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -162,7 +163,8 @@ def _ignore_pipeline(gate: GateDriver, on_call: _Console, function: str) -> None
     assert read_output(on_call.respond(rule))["outcome"] == "ignored"
     bucket = gate.deployment.outputs["ControlBucket"]
     stored = gate.emulator.client("s3").get_object(Bucket=bucket, Key="ignore.toml")["Body"].read().decode()
-    assert all(text in stored for text in ('by = "Release"', "MemorySize", "/Olivia"))
+    (added,) = (item for item in tomllib.loads(stored)["ignore"] if item.get("by") == "Release")
+    assert (added["path"], "/Olivia" in stored) == ("MemorySize", True)
 
 
 def _revert(gate: GateDriver, on_call: _Console, finding: str) -> str:
