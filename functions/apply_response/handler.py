@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from pydantic import BaseModel, Field
 
 from apply_response.event import parse_response_input
-from apply_response.respond import Outcome, respond
+from apply_response.respond import ResponseOutcome, respond
 from apply_response.session import ExecutionSession
 from driftwarden.aws.clients import get_default_clients
 from driftwarden.core.errors import StateConflict, UsageError
@@ -59,7 +59,7 @@ def _run(event: dict[str, Any]) -> dict[str, Any]:
         )
     except (UsageError, StateConflict) as error:
         # The person's mistake is no failure of the function, which would set off an alarm.
-        outcome = Outcome("refused", error.lines)
+        outcome = ResponseOutcome("refused", error.lines)
 
     message = redactor.sanitize_text(" ".join(outcome.sentences))
     logger.info("Response handled", extra={"outcome": outcome.name, "execution": execution.arn})

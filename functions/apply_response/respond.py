@@ -33,19 +33,19 @@ _OPEN_PAGE: Final = "Open the stack's page again, and review the current values.
 _OUTCOMES: Final = {"accept": "accepted", "ignore": "ignored", "withdraw": "withdrawn"}
 
 
-class Outcome(NamedTuple):
+class ResponseOutcome(NamedTuple):
     """A word for programs, and sentences without values."""
 
     name: str
     sentences: Sequence[str]
 
 
-def respond(session: ExecutionSession, request: ResponseInput) -> Outcome:
+def respond(session: ExecutionSession, request: ResponseInput) -> ResponseOutcome:
     """Carry out an input. Raises UsageError if it is refused, and DriftwardenError if AWS fails."""
     if request.action == "scan":
         if problem := scan_stack(session, session.stack):
             raise UsageError(problem)
-        return Outcome("scanned", [f"The stack {session.stack.description} was scanned."])
+        return ResponseOutcome("scanned", [f"The stack {session.stack.description} was scanned."])
 
     key = session.load_key()
     if key is None:
@@ -71,7 +71,9 @@ def respond(session: ExecutionSession, request: ResponseInput) -> Outcome:
     if not proposal.question:
         raise UsageError("The rule file already has this rule. Scan the stack to update its page.")
     result = proposal.apply()
-    return Outcome(_OUTCOMES[request.action], list(_describe_result(session, request, proposal, result)))
+    return ResponseOutcome(
+        _OUTCOMES[request.action], list(_describe_result(session, request, proposal, result))
+    )
 
 
 def _load_as_shown(session: ExecutionSession, request: ResponseInput, key: ValueKey) -> list[TrackedFinding]:

@@ -94,7 +94,7 @@ class RuleFileDraft:
 
     def remove(self, findings: Sequence[SelectedFinding], *, only_pinned: bool = False) -> list[IgnoreRule]:
         """Remove and return the rules that hide the findings. Raises UsageError if one of them has none."""
-        by_number = {}
+        by_number: dict[int, IgnoreRule] = {}
         for item in findings:
             rules = [rule for rule in self._rules.list_hiding(item) if rule.conditions or not only_pinned]
             if not rules:

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.stacks import StackId
-from driftwarden.gate.client import PlanStatus
 from driftwarden.gate.keys import build_page_key
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.reports.document import ScanReport
 from driftwarden.storage.keys import build_stack_page_key
 from driftwarden.storage.s3 import ReportBucket

@@ -31,7 +31,8 @@ class HiddenValueNote:
                 change = f"{self._path} {text.lstrip(_MARKS)}".lstrip()
                 self._is_showable = has_showable_value([change], self._resource)
         elif "AWS::" in text or "physical id:" in text:
-            self._resource, self._path = text, ""
+            self._resource = text
+            self._path = ""
         elif text.endswith(":"):
             self._path = text.lstrip(_MARKS)
 

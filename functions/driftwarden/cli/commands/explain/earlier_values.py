@@ -24,9 +24,8 @@ def load_earlier_values(
     if tracked is None or tracked.scan_problem:
         return []
     # An accepted or ignored finding has no revisions. Those from when it was open are in another entry.
-    entries = (
-        item for item in (stored.history.findings if stored.history else ()) if item.key == tracked.key
-    )
+    known = stored.history.findings if stored.history else ()
+    entries = (item for item in known if item.key == tracked.key)
     times = {
         revision.live_hash: revision.seen_at
         for entry in entries
