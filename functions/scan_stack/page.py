@@ -70,14 +70,14 @@ def _write_page(
 ) -> list[str]:
     """Render and store the page, and return the history's new `now_secret`."""
     # Imported lazily: most stacks have no page.
-    from driftwarden.responses.page import PageSettings, render_stack_page
+    from driftwarden.responses.page import StackPageSettings, render_stack_page
     from driftwarden.responses.page_values import load_page_findings
     from driftwarden.storage.stack_page import store_stack_page
 
     rules = None
     if file := comparison.rules.file:
         rules = [rule for rule in file.rules if isinstance(rule, IgnoreRule)]
-    settings = PageSettings(
+    settings = StackPageSettings(
         deployment=context.environment.deployment,
         respond_arn=context.environment.respond_arn,
         status_url=context.bucket.get_url(STATUS_PAGE_KEY),

@@ -28,8 +28,8 @@ from driftwarden.reports.document import ScanReport
 from driftwarden.reports.stack_commands import StackCommands, format_gate_input
 from driftwarden.responses.choices import StoredEdit, build_edits
 from driftwarden.responses.inputs import TOKEN_LIFETIME, format_scan_input
-from driftwarden.responses.page_inputs import EditInputs, Response
-from driftwarden.responses.page_values import PageFindings, Section
+from driftwarden.responses.page_inputs import EditInputs, EditResponse
+from driftwarden.responses.page_values import FindingSection, PageFindings
 from driftwarden.responses.session import ReviewSession
 from driftwarden.status.document import StackRow
 from driftwarden.wording.description import describe_baseline, describe_write
@@ -42,7 +42,7 @@ _NOT_LOADED: Final = "A value is not shown, because its report was not read, or 
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class PageSettings:
+class StackPageSettings:
     """What a page needs to know of the deployment.
 
     Attributes:
@@ -64,7 +64,7 @@ class _Card(NamedTuple):
     edit: StoredEdit
     changes: Sequence[ValueLayout]
     comparison: str
-    responses: Sequence[Response]
+    responses: Sequence[EditResponse]
     gap: str
     command: str
 
@@ -72,7 +72,7 @@ class _Card(NamedTuple):
 class _PageSession(ReviewSession):
     """Decides about each response as the `respond` function will."""
 
-    def __init__(self, settings: PageSettings, key: ValueKey | None) -> None:
+    def __init__(self, settings: StackPageSettings, key: ValueKey | None) -> None:
         self.deployment_name = settings.deployment
         self._account = parse_arn(settings.respond_arn).account
         self._key = key
@@ -87,7 +87,7 @@ class _PageSession(ReviewSession):
 
 @showing_values()
 def render_stack_page(
-    settings: PageSettings, document: ScanReport, history: FindingHistory, findings: PageFindings
+    settings: StackPageSettings, document: ScanReport, history: FindingHistory, findings: PageFindings
 ) -> bytes:
     """Return the page of a stack after the scan that `document` reports."""
     key = None
@@ -124,7 +124,7 @@ def render_stack_page(
 class _CardBuilder:
     """Lays out edits until their values fill the page. An edit whose values are not shown gets no input."""
 
-    def __init__(self, settings: PageSettings, history: FindingHistory, key: ValueKey | None) -> None:
+    def __init__(self, settings: StackPageSettings, history: FindingHistory, key: ValueKey | None) -> None:
         self._settings = settings
         self._key = key
         self._exists = not history.destroyed_at
@@ -139,7 +139,7 @@ class _CardBuilder:
         alerting = {item.revisions.id for item in history.open_findings if not item.revisions.pending_since}
         self._history = copy_with(history, sent=history.sent.forget(alerting))
 
-    def build_cards(self, section: Section, *, is_suppressed: bool = False) -> list[_Card]:
+    def build_cards(self, section: FindingSection, *, is_suppressed: bool = False) -> list[_Card]:
         findings = (replace(item, history=self._history) for item in section.findings)
         edits = build_edits(self._session, self._view, findings, None)
         return [self._build_card(edit, is_suppressed=is_suppressed) for edit in edits]
@@ -166,7 +166,7 @@ class _CardBuilder:
         return _Card(edit, changes, describe_baseline(edit.leading.details), responses, gap, command)
 
 
-def _find_commands(document: ScanReport, opened: Section) -> StackCommands:
+def _find_commands(document: ScanReport, opened: FindingSection) -> StackCommands:
     """Prefer a report with findings. A failed scan has not checked whether the gate can revert the stack."""
     reports = [item.report for item in opened.findings if item.report]
     return StackCommands.from_scan_report(max(reports, key=lambda item: item.finished_at, default=document))

@@ -44,7 +44,7 @@ class Input(NamedTuple):
     warnings: Sequence[str] = ()
 
 
-class Response(NamedTuple):
+class EditResponse(NamedTuple):
     """One way to respond to an edit. Without `inputs`, its `steps` say why not, and what to do instead.
 
     Attributes:
@@ -69,47 +69,47 @@ class EditInputs:
     key: ValueKey | None
     now: datetime
 
-    def iter_responses(self) -> Iterator[Response]:
+    def iter_responses(self) -> Iterator[EditResponse]:
         """Yield the responses to an open edit, in the order of the UI."""
         choices = self.edit.choices
         if choice := choices.get("revert"):
             inputs = [self._describe(format_gate_input(*_list_ids(part)), part) for part in _split(choice)]
             effect = "Restore the expected value, after approval"
-            yield Response("revert", "Revert", effect, inputs, choice.steps)
+            yield EditResponse("revert", "Revert", effect, inputs, choice.steps)
         if choice := choices.get("accept"):
             effect = "Stop alerts until the value changes again"
-            response = Response("accept", "Accept", effect, scope=[_ACCEPT_COVERS])
+            response = EditResponse("accept", "Accept", effect, scope=[_ACCEPT_COVERS])
             yield self._add_inputs(
                 "accept", response, choice._replace(options=self._keep_acceptable(choice.options))
             )
         if choice := choices.get("ignore"):
             yield from self._iter_rules(choice)
         if choice := choices.get("keep"):
-            yield Response("keep", "Keep", "Change the template to match", steps=choice.steps)
+            yield EditResponse("keep", "Keep", "Change the template to match", steps=choice.steps)
 
-    def build_withdrawal(self, rules: Sequence[IgnoreRule] | None) -> Response:
+    def build_withdrawal(self, rules: Sequence[IgnoreRule] | None) -> EditResponse:
         """Return the response to a suppressed edit. See `StoredEdit.offer_withdrawal` for `rules`."""
         label = "Withdraw the acceptance"
         scope = []
         if self.edit.suppression_kind is SuppressionKind.RULE:
             label = "Withdraw the rule"
             scope.append("Any other edit of this stack that the ignore rule suppresses alerts again too.")
-        response = Response("withdraw", label, "The edit alerts again, and can be reverted", scope=scope)
+        response = EditResponse("withdraw", label, "The edit alerts again, and can be reverted", scope=scope)
         return self._add_inputs("withdraw", response, self.edit.offer_withdrawal(rules))
 
-    def _iter_rules(self, choice: ResponseChoice) -> Iterator[Response]:
+    def _iter_rules(self, choice: ResponseChoice) -> Iterator[EditResponse]:
         role = self.edit.tool_role
         ids = _list_ids(choice.options)
         findings = [item.finding for item in self.edit.items if item.finding and item.id in ids]
         if role and choice.options:
             effect = f"Add an ignore rule for the edits of role {role}"
-            response = Response(
+            response = EditResponse(
                 "ignore", "Ignore this role", effect, scope=_describe_role_rules(findings, role)
             )
             yield self._add_inputs("ignore", response, choice, by=role)
         if not (choice.options and self.edit.needs_role):
             effect = "Add an ignore rule for an edit that keeps coming back"
-            response = Response("ignore", "Ignore", effect, scope=_describe_rules(findings))
+            response = EditResponse("ignore", "Ignore", effect, scope=_describe_rules(findings))
             yield self._add_inputs("ignore", response, choice)
 
     def _keep_acceptable(self, options: Sequence[Option]) -> list[Option]:
@@ -121,13 +121,15 @@ class EditInputs:
                 review_finding(self.edit.session, replace(items[option.id], is_named=True))
             except NotAcceptableError:
                 continue
-            is_critical = items[option.id].level is SeverityLevel.CRITICAL
-            kept.append(option._replace(warning=_CRITICAL) if is_critical else option)
+            if items[option.id].level is SeverityLevel.CRITICAL:
+                kept.append(option._replace(warning=_CRITICAL))
+            else:
+                kept.append(option)
         return kept
 
     def _add_inputs(
-        self, action: SignedAction, response: Response, choice: ResponseChoice, by: str = ""
-    ) -> Response:
+        self, action: SignedAction, response: EditResponse, choice: ResponseChoice, by: str = ""
+    ) -> EditResponse:
         if not choice.options:
             return response._replace(steps=choice.steps, scope=())
         if self.key is None:

@@ -39,7 +39,7 @@ _MAX_OTHERS: Final = 100
 log = logging.getLogger(__name__)
 
 
-class Section(NamedTuple):
+class FindingSection(NamedTuple):
     """The findings that a page lists under one heading, and the number of those that it has no room for."""
 
     findings: Sequence[StoredFinding]
@@ -53,9 +53,9 @@ class PageFindings(NamedTuple):
         now_secret: See `FindingHistory`.
     """
 
-    open: Section
-    suppressed: Section
-    closed: Section
+    open: FindingSection
+    suppressed: FindingSection
+    closed: FindingSection
     now_secret: list[str]
 
 
@@ -103,9 +103,9 @@ def load_page_findings(
         elif not document.during_deploy:  # During a stack update, any declared value can be unknown.
             now_secret.add(_identify_sighting(tracked))
 
-    def build_section(shown: Sequence[TrackedFinding], total: int) -> Section:
+    def build_section(shown: Sequence[TrackedFinding], total: int) -> FindingSection:
         findings = [StoredFinding(history.stack_id, history, reports.get(item.key), item) for item in shown]
-        return Section(findings, total - len(shown))
+        return FindingSection(findings, total - len(shown))
 
     return PageFindings(
         open=build_section(shown_open, len(opened)),
