@@ -11,6 +11,7 @@ from typing import Any
 
 from driftwarden.aws.errors import wrap_aws_errors
 from driftwarden.core.errors import GateError
+from driftwarden.gate.audit_store import AuditStore
 from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.execution_verifier import RUNNING, ExecutionInfo
 from driftwarden.gate.keys import build_page_key, build_run_id
@@ -110,7 +111,7 @@ def _build_status(
 
 
 def _build_running_status(environment: GateEnvironment, run: ExecutionInfo, plan: PlanDocument) -> PlanStatus:
-    store = environment.audit_store
+    store = AuditStore(environment.bucket, is_for_display=True)  # It reads the history only once.
     request = _summarize(run)
     state = load_running_status(store, request)
     request = request.model_copy(update={"status": state})
