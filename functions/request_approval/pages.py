@@ -16,7 +16,13 @@ from driftwarden.gate.documents import PlanDocument, RunOutcome
 from driftwarden.gate.execution_verifier import RUNNING, ExecutionInfo
 from driftwarden.gate.keys import build_page_key, build_run_id
 from driftwarden.gate.messages.review import get_required_approvals
-from driftwarden.gate.plan_status import PlanStatus, RequestSummary, add_later_events, load_running_status
+from driftwarden.gate.plan_status import (
+    PlanStatus,
+    RequestSummary,
+    add_early_end,
+    add_later_events,
+    load_running_status,
+)
 from driftwarden.gate.run_names import get_stack_part
 from driftwarden.pages.request import render_ending_page, render_request_page
 from driftwarden.storage.keys import build_stack_page_key
@@ -53,7 +59,8 @@ def store_outcome_page(
     """Replace the inputs on a verified run's page with its outcome, even if its plan cannot be read."""
     try:
         if plan:
-            status = _build_status(run, _summarize(run), plan, open_findings)
+            request = _summarize(run).model_copy(update={"status": outcome.ending.value})
+            status = _build_status(run, add_early_end(request, environment.audit_store), plan, open_findings)
             _put_page(
                 environment, replace(status, status="ENDED", decision=outcome.decision, outcome=outcome)
             )
@@ -114,7 +121,7 @@ def _build_running_status(environment: GateEnvironment, run: ExecutionInfo, plan
     store = AuditStore(environment.bucket, is_for_display=True)  # It reads the history only once.
     request = _summarize(run)
     state = load_running_status(store, request)
-    request = request.model_copy(update={"status": state})
+    request = add_early_end(request.model_copy(update={"status": state}), store)
     status = _build_status(run, request, plan, store.get_open_findings(plan.plan))
     if state == "decided":
         return replace(status, decision=store.get_decision(plan.plan_id, status.number))

@@ -11,12 +11,13 @@ from dataclasses import dataclass, field
 from driftwarden.core.finding_ids import compute_finding_key
 from driftwarden.core.formatting.names import format_untrusted, truncate_list
 from driftwarden.core.formatting.timestamps import format_optional_timestamp, format_time
-from driftwarden.findings.model.finding import TrackedFinding
+from driftwarden.findings.model.finding import FindingState, TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.wording.description import to_sentence
 
 _MAX_CAUSES = 3
+_ENDED_BY = {FindingState.ACCEPTED: "ended by an acceptance", FindingState.IGNORED: "ended by a rule"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,11 +28,13 @@ class EndedFindings:
         times: When each last ended, by logical id and path.
         is_expired: Whether these are all of the plan's findings.
         causes: Why each closed, as far as the history still has that.
+        states: The states that they have now, also as far as the history has them.
     """
 
     times: dict[tuple[str, str], str]
     is_expired: bool
     causes: Mapping[tuple[str, str], str] = field(default_factory=dict)
+    states: frozenset[FindingState] = frozenset()
 
     @classmethod
     def from_history(cls, plan: PlanContent, history: FindingHistory) -> EndedFindings:
@@ -45,12 +48,22 @@ class EndedFindings:
         times = {place: time for place, time in ends.items() if time > plan.last_ended_at}
         findings = {(finding.logical_id, finding.path): finding for finding in history.findings}
         causes = {place: _describe_cause(findings[place]) for place in times if place in findings}
-        return cls(times, is_expired=bool(times) and times.keys() == planned, causes=causes)
+        states = frozenset(findings[place].state for place in causes)
+        return cls(times, is_expired=bool(times) and times.keys() == planned, causes=causes, states=states)
 
     @property
     def latest(self) -> str:
         """The time of the last end, or ""."""
         return max(self.times.values(), default="")
+
+    def describe_early_end(self, deadline: str) -> str:
+        """Return a phrase such as `ended by a rule`, or "" unless all findings closed before the deadline."""
+        if not (self.is_expired and self.latest < deadline):
+            return ""
+        phrases = {_ENDED_BY.get(state) for state in self.states}
+        if len(phrases) == 1 and (phrase := phrases.pop()):
+            return phrase
+        return "ended with its edits"
 
     def describe_expiry(self) -> str:
         """Return sentences that say when and why the findings closed, or "" if some have not closed."""

@@ -8,6 +8,8 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Self
 
+from pydantic import Field
+
 from driftwarden.core.errors import DriftwardenError, PublishError
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.json_model import LenientModel
@@ -39,6 +41,8 @@ class RequestSummary(LenientModel):
     status: str
     delivery_warning: str = ""
     """The result of `get_delivery_warning`, while the request may be open."""
+    early_end: str = Field(default="", exclude=True)
+    """The result of `describe_early_end`, which people read in place of the status `expired`."""
 
     @classmethod
     def from_run_input(cls, given: Mapping[str, Any], started_at: datetime, status: str) -> Self:
@@ -106,6 +110,15 @@ def load_running_status(store: AuditStore, summary: RequestSummary) -> str:
         if store.get_ended_findings(plan).is_expired:
             return RunStatus.EXPIRED.value
     return "open"
+
+
+def add_early_end(summary: RequestSummary, store: AuditStore) -> RequestSummary:
+    """Add what ended a request whose status is `expired` although nobody has missed its deadline."""
+    if summary.status == RunStatus.EXPIRED:
+        with suppress(DriftwardenError):  # An unreadable plan or history must not hide the request.
+            ended = store.get_ended_findings(store.get_plan(summary.ref, summary.plan_id).plan)
+            return summary.model_copy(update={"early_end": ended.describe_early_end(summary.expires_at)})
+    return summary
 
 
 def add_later_events(status: PlanStatus, store: AuditStore) -> PlanStatus:

@@ -6,7 +6,7 @@ Scanning and planning can take a minute. Until then, a request has no run for `l
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
@@ -35,8 +35,21 @@ class PlanningRequest(NamedTuple):
     scope: str
 
 
-def list_planning_requests(clients: Clients, machine: str) -> list[PlanningRequest]:
-    """Return them for the ARN of the `revert` state machine, newest first. Raises GateError."""
+def list_planning_requests(
+    clients: Clients, machine: str, warn: Callable[[str], None]
+) -> list[PlanningRequest]:
+    """Return them for the ARN of the `revert` state machine, newest first.
+
+    A failure only goes to `warn`, because it must not hide the requests that wait for an approver.
+    """
+    try:
+        return _list_running(clients, machine)
+    except GateError as error:
+        warn(str(error))
+        return []
+
+
+def _list_running(clients: Clients, machine: str) -> list[PlanningRequest]:
     client = clients.retrying_client("stepfunctions")
 
     def describe(arn: str) -> PlanningRequest | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 from typing import Final, NamedTuple
 
@@ -17,6 +18,7 @@ from driftwarden.core.stacks import StackId
 from driftwarden.findings.log.event import EventType, FindingEvent
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.storage.store import load_history
+from driftwarden.gate.plan_status import PlanStatus
 from driftwarden.pages.values import ValueLayout, list_value_changes
 from driftwarden.remediation.apply.remaining import RemainingDrift
 from driftwarden.reports.document import ReportValues, ScanReport
@@ -88,7 +90,17 @@ def _load_report(bucket: ReportBucket, event: FindingEvent) -> ScanReport | None
     return None
 
 
-def reveal_remaining(
+def reveal_outcome(bucket: ReportBucket, status: PlanStatus) -> PlanStatus:
+    """Add the hidden values of what the revert left. An outcome lacks them, because viewers can read it."""
+    outcome = status.outcome
+    if not (outcome and outcome.verification):
+        return status
+    remaining = _reveal_remaining(bucket, status.plan.plan.stack_id, outcome.still_drifted, outcome.ended_at)
+    verification = outcome.verification.model_copy(update={"still_drifted": remaining})
+    return replace(status, outcome=outcome.model_copy(update={"verification": verification}))
+
+
+def _reveal_remaining(
     bucket: ReportBucket, stack: StackId, remaining: Sequence[RemainingDrift], ended_at: str
 ) -> list[RemainingDrift]:
     """Return what a revert left, with each hidden value that the caller may read and that has not changed."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -157,7 +158,11 @@ def test_each_ending_replaces_the_inputs(gate: GateHarness, ending: str, state: 
 @pytest.mark.parametrize(
     ("queues", "state", "sentence"),
     [
-        (["Orders", "Returns"], "Expired", "can no longer be approved, because its findings have closed"),
+        (
+            ["Orders", "Returns"],
+            "Ended with its edits",
+            "can no longer be approved, because its findings have closed",
+        ),
         (["Orders"], "Awaiting approval", "Closed since the request"),
     ],
 )
@@ -169,16 +174,21 @@ def test_another_revert_supersedes_a_request(
     gate.request_approval(other, token="token-2")
     assert finish(gate, other) == "reverted"
     page = open_page(gate, email)
-    assert (get_state(page), bool(read_inputs(page))) == (state, state != "Expired")
+    assert (get_state(page), bool(read_inputs(page))) == (state, state == "Awaiting approval")
     assert sentence in get_text(page)
 
 
 def test_reminder_ends_the_page_of_an_edit_that_someone_has_undone(gate: GateHarness) -> None:
     plan, email = request_queues(gate)
+    gate.states.executions[f"{RUN}:{plan['name']}"]["startDate"] = datetime.now(UTC)  # Scans use the clock.
     edit_and_scan(gate, 30)
     edit_and_scan(gate, 30)
     assert gate.remind(plan) == {"reminded": False}
-    assert get_state(open_page(gate, email)) == "Expired"
+    assert get_state(open_page(gate, email)) == "Ended with its edits"
+    gate.notify(plan, "expired")
+    page = open_page(gate, email)
+    assert get_state(page) == "Ended with its edits"
+    assert "The request ended with its edits. Nothing was changed." in get_text(page)
 
 
 def test_late_reminder_does_not_replace_the_outcome(gate: GateHarness) -> None:

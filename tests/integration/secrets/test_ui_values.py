@@ -9,6 +9,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from tests.support import clock
+from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.memory.shops import SECRET
@@ -137,8 +138,14 @@ def test_what_is_still_drifted_has_its_values(empty: MemoryDeployment, hotfix: s
     empty.finish_run()
     deny(empty, "reports/", "latest/")  # As for an approver.
     assert '"plain walnut" -> "quick mango"' in plan.reload().read(".remaining")
+    show = ("revert", "show", empty.gate.last_plan["planId"])
+    assert "mango" not in invoke_cli_without_capsys(*show).output
+    shown = invoke_cli_without_capsys(*show, "--show-values").output
+    assert '"plain walnut" -> "quick mango"' in shown.partition("Still drifted:")[2]
+    assert SECRET not in shown
 
     deny(empty, "values/")
+    assert "(hidden 2)" in invoke_cli_without_capsys(*show, "--show-values").out
     page = plan.reload()
     assert ("(hidden 2)" in page.read(".remaining"), page.text.count(REASON)) == (True, 1)
 

@@ -241,6 +241,21 @@ def test_preview_and_approvals_say_what_ends_a_request(
     assert approvals.follow(label).read(".tags .pill") == label
 
 
+@pytest.mark.parametrize("has_outcome", [False, True])
+def test_commands_say_what_ended_a_request(shop: MemoryDeployment, finding: str, has_outcome: bool) -> None:
+    Browser().open_edit(finding).press("Request revert", reason="undo")
+    plan_id = shop.gate.last_plan["planId"][:12]
+    accept(finding)
+    if has_outcome:
+        shop.finish_run("expired")
+    assert f"{plan_id}  ended by an acceptance  Shop" in invoke_cli_without_capsys("revert", "list").out
+    shown = invoke_cli_without_capsys("revert", "show", plan_id).out
+    assert ("ended by an acceptance" in shown, "expired" in shown) == (True, False)
+    listed = invoke_cli_without_capsys("revert", "list", "--json").out
+    assert [item["status"] for item in json.loads(listed)] == ["expired"]
+    assert "acceptance" not in listed
+
+
 def test_request_whose_edit_ended_after_its_deadline_has_expired(
     shop: MemoryDeployment, finding: str
 ) -> None:
@@ -249,6 +264,7 @@ def test_request_whose_edit_ended_after_its_deadline_has_expired(
     shop.finish_run("expired")
     accept(finding)
     assert Browser().open("/approvals").read("main .pill") == "Expired"
+    assert "  expired  Shop" in invoke_cli_without_capsys("revert", "list").out
 
 
 def test_withdrawal_promises_no_alert_while_a_rule_covers_the_edit(shop: MemoryDeployment) -> None:
@@ -293,6 +309,14 @@ def test_second_of_two_previewed_rules_gets_a_new_preview(
     assert [(rule["logical_id"], rule["reason"]) for rule in rules] == [("Jobs", "tuned"), ("Queue", "tuned")]
 
 
+def test_list_only_warns_if_it_may_not_see_what_is_being_planned(shop: MemoryDeployment) -> None:
+    error = build_client_error("AccessDeniedException")
+    shop.fail = lambda _, request: error if request.get("stateMachineArn") == MACHINES["REVERT_ARN"] else None
+    result = invoke_cli_without_capsys("revert", "list")
+    assert result.status == 0
+    assert "being planned could not be listed" in result.err
+
+
 def test_request_is_listed_while_it_is_planned(shop: MemoryDeployment, finding: str) -> None:
     executions = MACHINES["REVERT_ARN"].replace(":stateMachine:", ":execution:")
     reason = "undo <img src=x> postgres://app:Zq7planted9Xw4Lk2@db/shop"
@@ -303,6 +327,11 @@ def test_request_is_listed_while_it_is_planned(shop: MemoryDeployment, finding: 
     assert row.startswith("Being planned A revert of 1 finding")
     assert "undo <img src=x>" in row
     assert not re.search("Zq7planted|<img|No request", page.html)
+    listed = invoke_cli_without_capsys("revert", "list").output
+    assert "being planned  1 finding" in listed
+    assert "undo <img src=x>" in listed
+    assert not re.search("Zq7planted|No revert", listed)
+    assert json.loads(invoke_cli_without_capsys("revert", "list", "--json").out) == []
 
     shop.gate.states.end(started[0], "FAILED")
     assert "No request is waiting" in page.reload().text

@@ -15,12 +15,13 @@ from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.invocation import get_invocation
 from driftwarden.cli.options import DeploymentOptions
 from driftwarden.core.advice import format_cli_command
-from driftwarden.core.concurrency import map_concurrently
+from driftwarden.core.concurrency import call_concurrently, map_concurrently
 from driftwarden.core.construct_paths import contains_construct, is_construct_path
 from driftwarden.core.errors import DriftwardenError, UsageError
 from driftwarden.core.finding_ids import is_finding_id, is_id_part, require_full_id
 from driftwarden.core.formatting.names import format_count
 from driftwarden.core.grouping import group_by
+from driftwarden.core.showing import shows_values
 from driftwarden.core.stack_query import StackQuery, format_choices, is_pattern
 from driftwarden.core.stacks import StackId
 from driftwarden.findings.storage.store import load_history
@@ -31,7 +32,9 @@ from driftwarden.gate.messages.approval_text import group_writes, render_review
 from driftwarden.gate.messages.fields import build_stack_fields
 from driftwarden.gate.messages.review import get_delivery_warning
 from driftwarden.gate.plan_status import PlanStatus
+from driftwarden.gate.planning_requests import PlanningRequest, list_planning_requests
 from driftwarden.gate.status_text import render_plan_status, render_requests, serialize_plan_status
+from driftwarden.pages.stored_values import reveal_outcome
 from driftwarden.state.selection import search_stacks
 from driftwarden.storage.keys import HISTORIES
 from driftwarden.storage.s3 import ReportBucket
@@ -94,6 +97,9 @@ def show_plan(options: PlanOptions) -> int:
     gate = _GateSession(options)
     _refuse_finding_id(gate.client, options, options.plan_id)
     plan_status = gate.client.get_plan_status(options.plan_id)
+    if shows_values():
+        bucket = ReportBucket(gate.client.clients, gate.client.gate_resources.reports)
+        plan_status = reveal_outcome(bucket, plan_status)
     gate.print_result(serialize_plan_status(plan_status), render_plan_status(plan_status))
     return SUCCESS
 
@@ -101,13 +107,21 @@ def show_plan(options: PlanOptions) -> int:
 def print_requests(options: DeploymentOptions) -> int:
     """Print the open and the recent requests."""
     gate = _GateSession(options)
+    client = gate.client
     problems: list[str] = []
-    requests = gate.client.list_requests(problems.append)
-    for problem in problems:
+    planning_problems: list[str] = []
+
+    def list_planning() -> list[PlanningRequest]:
+        if options.as_json:  # Programs rely on the plan id of each entry.
+            return []
+        return list_planning_requests(client.clients, client.gate_resources.revert, planning_problems.append)
+
+    requests, planning = call_concurrently(lambda: client.list_requests(problems.append), list_planning)
+    for problem in (*problems, *planning_problems):
         gate.out.warn(problem)
     if problems and not requests:
         return FAILED
-    gate.print_result([request.to_dict() for request in requests], render_requests(requests))
+    gate.print_result([request.to_dict() for request in requests], render_requests(requests, planning))
     return SUCCESS
 
 
