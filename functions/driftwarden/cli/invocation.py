@@ -58,9 +58,10 @@ class Invocation:
         return Redactor()
 
     def create_output(self, *, json: bool) -> ConsoleOutput:
+        """Return an output that prints its deferred notes when the running command ends."""
         from driftwarden.cli.output.console import ConsoleOutput
 
-        return ConsoleOutput(
+        out = ConsoleOutput(
             json=json,
             redactor=self.redactor,
             on_confirm=self._count_confirmation,
@@ -68,6 +69,8 @@ class Invocation:
             printed=self._printed,
             how_to_read=_advise_on_hidden_values(),
         )
+        click.get_current_context().call_on_close(out.print_deferred_notes)
+        return out
 
     def _count_confirmation(self) -> None:
         self.confirmations += 1

@@ -8,8 +8,6 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 
-import click
-
 from driftwarden.aws.clients import Clients
 from driftwarden.cli.cdk_json import read_state_bucket
 from driftwarden.cli.deployment_lookup import DeploymentLookup
@@ -108,7 +106,6 @@ def create_session(
     """
     invocation = get_invocation()
     out = invocation.create_output(json=prints_document)
-    click.get_current_context().call_on_close(out.print_deferred_notes)
     if options.verbose:
         out.enable_debug_logging()
 

@@ -343,13 +343,20 @@ class StoredEdit:
 
     def _explain_shared_rule(self, rules: Sequence[IgnoreRule] | None) -> str:
         """Return "" if the rules that suppress the edit are known to cover only its stack."""
-        hiding = [[rule for rule in rules or () if hides_finding(rule, item)] for item in self.items]
+        items = list(map(self._add_key, self.items))
+        hiding = [[rule for rule in rules or () if hides_finding(rule, item)] for item in items]
         if not (all(hiding) and all(item.finding for item in self.items)):
             return "The last scan could not check which stacks the ignore rule covers"
         for rule in chain.from_iterable(hiding):
             if not rule.is_limited_to(self.leading.stack):
                 return f"The ignore rule applies to {rule.scope}, and an input may change only one stack"
         return ""
+
+    def _add_key(self, item: SelectedFinding) -> SelectedFinding:
+        """A finding from a stored report lacks the key, with which a scanner spares a pin's slow hash."""
+        if item.finding is None:
+            return item
+        return replace(item, finding=replace(item.finding, value_key=self.session.load_key()))
 
     def _explain_other_account(self, command: str) -> list[NextStep]:
         """The acceptances and rules of a cdkd stack are in the state bucket of its own account."""

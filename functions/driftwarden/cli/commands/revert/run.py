@@ -8,8 +8,6 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, Final
 
-import click
-
 from driftwarden.cli.commands.revert import ApprovalOptions, DecisionOptions, PlanOptions, RequestOptions
 from driftwarden.cli.exit_codes import FAILED, SUCCESS
 from driftwarden.cli.invocation import get_invocation
@@ -228,7 +226,6 @@ class _GateSession:
     def __init__(self, options: DeploymentOptions) -> None:
         clients = get_invocation().get_clients(options.profile, options.region)
         self.out = get_invocation().create_output(json=options.as_json)
-        click.get_current_context().call_on_close(self.out.print_deferred_notes)
         self.client = ApprovalClient.from_deployment(clients, options.deployment, self.out.print_note)
         self.caller_region = clients.region
         self._error_lock = threading.Lock()
