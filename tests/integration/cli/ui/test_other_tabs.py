@@ -241,6 +241,23 @@ def test_preview_and_approvals_say_what_ends_a_request(
     assert approvals.follow(label).read(".tags .pill") == label
 
 
+@pytest.mark.parametrize(("verb", "name"), [("accept", "acceptance"), ("ignore", "ignore rule")])
+def test_commands_warn_before_they_end_a_request(two_edits: list[str], verb: str, name: str) -> None:
+    select(two_edits, "revert").press("Request revert", reason="undo")
+    first, last = (invoke_cli_without_capsys(verb, item, "--reason=tuned", "--yes") for item in two_edits)
+    assert (first.status, last.status) == (0, 0)
+    assert "That request stays open" in first.err
+    assert f"The {name} ends that request" in last.err
+
+
+def test_acceptance_goes_ahead_if_the_requests_cannot_be_listed(shop: MemoryDeployment, finding: str) -> None:
+    error = build_client_error("AccessDenied")
+    shop.fail = lambda _, request: error if request.get("Prefix", "").startswith("events/gate") else None
+    result = invoke_cli_without_capsys("accept", finding, "--reason=tuned", "--yes")
+    assert result.status == 0
+    assert "unknown whether this ends a revert request" in result.err
+
+
 @pytest.mark.parametrize("has_outcome", [False, True])
 def test_commands_say_what_ended_a_request(shop: MemoryDeployment, finding: str, has_outcome: bool) -> None:
     Browser().open_edit(finding).press("Request revert", reason="undo")

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from driftwarden.cli.commands.accept import AcceptOptions
 from driftwarden.cli.exit_codes import FAILED, PARTIAL, SUCCESS
 from driftwarden.cli.invocation import get_invocation
+from driftwarden.cli.lookup.request_cautions import warn_about_requests
 from driftwarden.cli.lookup.response_session import CallerSession
 from driftwarden.cli.lookup.rule_file import print_diff
 from driftwarden.cli.options import DriftAction
@@ -60,6 +61,7 @@ def _accept(session: CommandSession, options: AcceptOptions) -> int:
         session.out.print_line("There is no open finding to accept.")
         return SUCCESS
     _print_preview(session, proposal)
+    warn_about_requests(session, proposal)
     if proposal.question and not session.confirm(proposal.question, assume_yes=options.yes):
         return FAILED
     proposal.apply()
