@@ -93,7 +93,8 @@ def _load_as_shown(session: ExecutionSession, request: ResponseInput, key: Value
         if item.suppression
     ]
     raise UsageError(
-        "Nothing was done, because the edit has changed since the page with this input was written.",
+        "Nothing was done, because the edit has changed, or someone has responded to it, since the page with "
+        "this input was written.",
         *causes[:_MAX_NAMED_FINDINGS],
         _OPEN_PAGE,
     )

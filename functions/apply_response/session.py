@@ -51,6 +51,9 @@ class ExecutionSession(ResponseSession):
     def open_reports(self) -> ReportBucket:
         return self._deployment.reports
 
+    def point_to_value(self, finding_id: str) -> str:
+        return "The stack's page shows its current value."
+
     def create_selector(self) -> FindingSelector:
         return _StackSelector(self)
 

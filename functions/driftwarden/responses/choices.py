@@ -40,7 +40,7 @@ from driftwarden.responses.stored import (
 )
 from driftwarden.severity.reverts.revert_concerns import is_likely_containment, may_be_containment
 from driftwarden.storage.s3 import ReportBucket
-from driftwarden.wording.description import Entry, FindingView, describe_edits
+from driftwarden.wording.description import Entry, FindingView, describe_edits, describe_suppression
 from driftwarden.wording.next_steps import NextStep
 
 _CONTAINMENT: Final = (
@@ -418,8 +418,15 @@ def _describe_state(item: SelectedFinding) -> FindingView:
     """A report has the values of its scan. Only the history knows what has happened since."""
     details = replace(item.details, suppression=item.suppression)
     tracked = item.stored.tracked
-    if tracked is None or item.suppression:
+    history = item.stored.history
+    if tracked is None or history is None:
         return details
+    if item.suppression:
+        # The entry that closed at the acceptance outlasts the value.
+        if tracked.is_open or any(other.key == tracked.key for other in history.suppressed):
+            return details
+        reason = f"scans no longer find this difference, which was {describe_suppression(item.suppression)}"
+        return replace(details, suppression=None, end_reason=reason)
     if tracked.is_open:
         return replace(details, is_unchecked=tracked.state is FindingState.UNKNOWN)
     return replace(

@@ -78,7 +78,9 @@ class EditInputs:
             yield EditResponse("revert", "Revert", effect, inputs, choice.steps)
         if choice := choices.get("accept"):
             effect = "Stop alerts until the value changes again"
-            response = EditResponse("accept", "Accept", effect, scope=[_ACCEPT_COVERS])
+            response = EditResponse(
+                "accept", "Accept", effect, scope=[_ACCEPT_COVERS, *self._warn_of_request()]
+            )
             yield self._add_inputs(
                 "accept", response, choice._replace(options=self._keep_acceptable(choice.options))
             )
@@ -111,6 +113,12 @@ class EditInputs:
             effect = "Add an ignore rule for an edit that keeps coming back"
             response = EditResponse("ignore", "Ignore", effect, scope=_describe_rules(findings))
             yield self._add_inputs("ignore", response, choice)
+
+    def _warn_of_request(self) -> list[str]:
+        """A scanner does not know which reverts have been requested."""
+        if self.edit.choices.get("revert", ResponseChoice()).options:
+            return ["It also stops any requested revert of this value."]
+        return []
 
     def _keep_acceptable(self, options: Sequence[Option]) -> list[Option]:
         """Drop the values that would be refused, and warn of critical ones. The UI's preview does that."""

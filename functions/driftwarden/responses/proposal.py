@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from driftwarden.core.advice import format_cli_command, format_stack_command
+from driftwarden.core.advice import format_stack_command
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.errors import PublishError, StateWriteUnconfirmed, UsageError
 from driftwarden.core.grouping import group_by
@@ -186,8 +186,5 @@ def confirm_hidden(session: ResponseSession, findings: Sequence[SelectedFinding]
                 "made this edit, which can take 15 minutes. The finding stays open until a scan after that."
             )
             continue
-        command = format_cli_command(session.deployment_name, "explain", item.id)
-        session.out.warn(
-            f"{item.location} is still open after a new scan. `{command}` shows its current value."
-        )
+        session.out.warn(f"{item.location} is still open after a new scan. {session.point_to_value(item.id)}")
     return result

@@ -6,6 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from pathlib import Path
 
+from driftwarden.core.advice import format_cli_command
 from driftwarden.core.value_key import ValueKey
 from driftwarden.deployment.lookup import Deployment
 from driftwarden.responses.output import Output
@@ -72,6 +73,10 @@ class ResponseSession(ReviewSession):
             ConfigurationError: There is none.
             UsageError: It is cdkd's state bucket in another account.
         """
+
+    def point_to_value(self, finding_id: str) -> str:
+        """Return a sentence that says where to read a finding's current value."""
+        return f"`{format_cli_command(self.deployment_name, 'explain', finding_id)}` shows its current value."
 
     def load_key(self) -> ValueKey | None:
         return load_value_key(self.open_reports())

@@ -7,6 +7,7 @@ from typing import Final
 
 from driftwarden.core.formatting.timestamps import format_timestamp
 from driftwarden.core.grouping import group_by
+from driftwarden.core.showing import HIDDEN, shows_values
 from driftwarden.findings.log.event import SCAN_EVENTS, EventType, FindingEvent
 from driftwarden.status.document import FindingRow, StackRow
 from driftwarden.status.edits import convert_row
@@ -30,7 +31,9 @@ def apply_live_titles(events: Sequence[FindingEvent], stacks: Iterable[StackRow]
         for finding in (*stack.findings, *stack.suppressed):
             for position in _iter_current(events, positions.get(finding.id, ()), finding):
                 title = Entry([convert_row(finding)]).title
-                result[position] = events[position].model_copy(update={"title": title})
+                # A row has only the hidden form of a value, which someone may have asked to read.
+                if not (HIDDEN in title and shows_values()):
+                    result[position] = events[position].model_copy(update={"title": title})
     return result
 
 

@@ -26,6 +26,7 @@ from tests.support.handlers.context import build_context
 from tests.support.memory.memory_aws import ACCOUNT
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import REGION
+from tests.support.ui.browser import Browser
 from tests.support.ui.deployment import RESPOND, MemoryDeployment
 
 SHOP = StackId(ACCOUNT, REGION, "Shop", SourceKind.CLOUDFORMATION)
@@ -180,8 +181,20 @@ def test_input_whose_value_has_changed_is_refused(
 
 def test_value_that_no_scan_has_seen_is_not_accepted(shop: MemoryDeployment, finding: str) -> None:
     shop.edit_queue(VisibilityTimeout=90)
-    assert "is still open" in shop.respond(copy_input(shop, "accept"))["message"]
+    message = shop.respond(copy_input(shop, "accept"))["message"]
+    assert "is still open after a new scan. The stack's page shows its current value." in message
     assert [item.is_open for item in load_history(shop).findings] == [True]
+
+
+def test_accepted_value_that_is_undone_is_not_shown_as_live(shop: MemoryDeployment, finding: str) -> None:
+    assert "stops any requested revert" in read_page(shop)
+    shop.respond(copy_input(shop, "accept"))
+    assert "not fixed" in read_page(shop)
+    shop.edit_queue(VisibilityTimeout=30)
+    shop.scan()
+    for page in (read_page(shop), Browser().open_edit(finding).text):
+        assert "no longer find this difference, which was accepted by" in page
+        assert "not fixed" not in page
 
 
 def test_second_person_learns_who_has_accepted(shop: MemoryDeployment, finding: str) -> None:

@@ -182,3 +182,8 @@ class TestHiddenValues:
             output = flatten(commands.run(*request, "--show-values"))
             assert "Your credentials could not read the stored text" in output
             assert "--show-values" not in output and "Plum first" not in output
+
+
+def test_history_keeps_its_titles_with_the_values(shop: MemoryDeployment) -> None:
+    shop.drift(DelaySeconds=5)
+    assert "DelaySeconds is set to 5" in invoke_cli_without_capsys("history", "--show-values").out
