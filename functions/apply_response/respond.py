@@ -19,7 +19,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.value_key import ValueKey
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.storage.store import load_valid_history
-from driftwarden.responses.accept import propose_acceptance, propose_acceptance_withdrawal
+from driftwarden.responses.accept import WithdrawalProposal, propose_acceptance, propose_acceptance_withdrawal
 from driftwarden.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
 from driftwarden.responses.inputs import InputScope, has_shown_values, verify_token
 from driftwarden.responses.proposal import Proposal, ProposalResult, describe_closed
@@ -137,7 +137,10 @@ def _describe_result(
         if request.by:
             yield f"It covers only the edits of role {request.by}."
     else:
-        yield f"Withdrew the acceptance or ignore rule of {subject}."
+        response = "ignore rule" if proposal.rule_diff else "acceptance"
+        yield f"Withdrew the {response} of {subject}."
+        if isinstance(proposal, WithdrawalProposal) and proposal.ignored:
+            yield "An ignore rule still covers this edit, so it will not alert until you withdraw that too."
     yield from map(to_sentence, (*result.notes, *proposal.warnings, *session.out.warnings))
     if result.is_rescanned:
         yield "The stack was scanned again, so its page is up to date."

@@ -197,6 +197,15 @@ def test_accepted_value_that_is_undone_is_not_shown_as_live(shop: MemoryDeployme
         assert "not fixed" not in page
 
 
+def test_withdrawal_says_that_a_rule_still_applies(shop: MemoryDeployment, finding: str) -> None:
+    preview = Browser().open_edit(finding).press("Preview rule", reason="tuned")
+    shop.respond(copy_input(shop, "accept"))
+    preview.press("Add rule")
+    message = shop.respond(copy_input(shop, "withdraw"))["message"]
+    assert "Withdrew the acceptance" in message
+    assert "An ignore rule still covers this edit" in message
+
+
 def test_second_person_learns_who_has_accepted(shop: MemoryDeployment, finding: str) -> None:
     given = copy_input(shop, "accept")
     shop.respond(given)
