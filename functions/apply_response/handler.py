@@ -58,7 +58,7 @@ def _run(event: dict[str, Any]) -> dict[str, Any]:
             ExecutionSession(environment.deployment, request.stack_id, author, redactor), request
         )
     except (UsageError, StateConflict) as error:
-        # The person's mistake is no failure of the function, which would set off an alarm.
+        # The state machine shows a refusal's message, but reports any error as an unknown outcome.
         outcome = ResponseOutcome("refused", error.lines)
 
     message = redactor.sanitize_text(" ".join(outcome.sentences))

@@ -79,7 +79,8 @@ def respond(session: ExecutionSession, request: ResponseInput) -> ResponseOutcom
 def _load_as_shown(session: ExecutionSession, request: ResponseInput, key: ValueKey) -> list[TrackedFinding]:
     """Return the input's findings. Raises UsageError if they have changed since the page was written."""
     history = load_valid_history(session.open_reports(), session.stack)
-    findings = [history.findings_by_id[name] for name in request.findings if name in history.findings_by_id]
+    known = history.findings_by_id
+    findings = [known[name] for name in request.findings if name in known]
     if findings and has_shown_values(request.token, findings, key):
         return findings
 

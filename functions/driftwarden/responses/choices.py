@@ -43,6 +43,7 @@ from driftwarden.storage.s3 import ReportBucket
 from driftwarden.wording.description import Entry, FindingView, describe_edits, describe_suppression
 from driftwarden.wording.next_steps import NextStep
 
+CRITICAL_CAUTION: Final = "This value is critical. It stays live, and no longer counts as an open edit."
 _CONTAINMENT: Final = (
     "This value may have been changed to contain an incident. Check with your team before you undo it."
 )

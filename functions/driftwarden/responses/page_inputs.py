@@ -19,7 +19,7 @@ from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.unmanaged import UNMANAGED_PATH
 from driftwarden.core.value_key import ValueKey
 from driftwarden.reports.stack_commands import format_gate_input
-from driftwarden.responses.choices import Option, ResponseChoice, StoredEdit
+from driftwarden.responses.choices import CRITICAL_CAUTION, Option, ResponseChoice, StoredEdit
 from driftwarden.responses.inputs import SignedAction, format_input
 from driftwarden.responses.review import NotAcceptableError, review_finding
 from driftwarden.responses.rule_text import is_in_address_list, must_pin_value
@@ -28,7 +28,6 @@ from driftwarden.wording.next_steps import NextStep
 _MAX_SINGLE_INPUTS: Final = 4
 _NO_KEY: Final = NextStep("The last scan could not sign an input, as the top of this page says")
 _ACCEPT_COVERS: Final = "An acceptance covers only the live value above. Any other value alerts again."
-_CRITICAL: Final = "This value is critical. It stays live, and no longer counts as an open edit."
 
 
 class Input(NamedTuple):
@@ -130,7 +129,7 @@ class EditInputs:
             except NotAcceptableError:
                 continue
             if items[option.id].level is SeverityLevel.CRITICAL:
-                kept.append(option._replace(warning=_CRITICAL))
+                kept.append(option._replace(warning=CRITICAL_CAUTION))
             else:
                 kept.append(option)
         return kept
