@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 import apply_response.handler
+import apply_response.respond
 from driftwarden.core.errors import UnverifiedInvocationError
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.core.value_key import ValueKey
@@ -177,6 +178,34 @@ def test_input_whose_value_has_changed_is_refused(
         shop.edit_queue(VisibilityTimeout=value)
         shop.scan()
     assert_refused(shop, old, cause)
+
+
+@pytest.mark.parametrize("action", ["accept", "ignore"])
+def test_value_that_a_scan_finds_during_the_response_is_refused(
+    shop: MemoryDeployment, finding: str, action: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    given = copy_input(shop, action)
+    shown = load_history(shop)
+    shop.edit_queue(VisibilityTimeout=90)
+    shop.scan()
+    # Only the function's first read comes before that scan.
+    monkeypatch.setattr(apply_response.respond, "load_valid_history", lambda *_: shown)
+    assert_refused(shop, given, "A scan has just changed this edit")
+
+
+def test_no_input_works_without_the_key(shop: MemoryDeployment, finding: str) -> None:
+    given = copy_input(shop, "accept")
+    del shop.account.objects["values/key"]
+    assert_refused(shop, given, "The token cannot be checked")
+
+
+def test_hash_that_a_viewer_can_read_is_no_token(
+    shop: MemoryDeployment, finding: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(ValueKey, "sign_response", ValueKey.sign)
+        given = forge(shop, "accept")
+    assert_refused(shop, given, "was made for another")
 
 
 def test_value_that_no_scan_has_seen_is_not_accepted(shop: MemoryDeployment, finding: str) -> None:
