@@ -8,8 +8,6 @@ For example, `scan/snapshots/store.py` selects `tests/{unit,integration}/scan/sn
 A test at any level is also related if it quotes a phrase that the change removes (see `removed_phrases.py`).
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -4,8 +4,6 @@ python -m scripts.install_cdk FOLDER    install the locked packages, and write F
 python -m scripts.install_cdk --lock    resolve package.json into its lock
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

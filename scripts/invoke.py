@@ -8,8 +8,6 @@ To scan without a deployment, set REPORTS_BUCKET, ALERTS_TOPIC_ARN and the scann
     export SCANNER_SETTINGS='{"": {"scanTarget": "Shop", "targetRegion": "us-east-1", "source": "cloudformation"}}'
 """  # noqa: E501 - the command must stay on one line
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import importlib

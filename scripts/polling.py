@@ -1,16 +1,12 @@
 """Waits for something that AWS does in the background."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Final, TypeVar
+from typing import Final
 
 _FIRST_DELAY_SECONDS: Final = 0.2
 _MAX_DELAY_SECONDS: Final = 10
-
-T = TypeVar("T")
 
 
 def subtract_elapsed(seconds: float, start: datetime) -> float:
@@ -18,7 +14,7 @@ def subtract_elapsed(seconds: float, start: datetime) -> float:
     return max(0, seconds - (datetime.now(UTC) - start).total_seconds())
 
 
-def poll(read: Callable[[], T], seconds: float) -> T:
+def poll[T](read: Callable[[], T], seconds: float) -> T:
     """Call `read` until its result is true or `seconds` are over, and return the last result."""
     start = time.monotonic()
     while True:
@@ -30,7 +26,7 @@ def poll(read: Callable[[], T], seconds: float) -> T:
         time.sleep(min(_FIRST_DELAY_SECONDS + elapsed / 10, _MAX_DELAY_SECONDS))
 
 
-def retry(action: Callable[[], T], error: type[Exception], seconds: float) -> T:
+def retry[T](action: Callable[[], T], error: type[Exception], seconds: float) -> T:
     """Call `action` until it does not raise `error`. After `seconds`, that error propagates."""
     results = []
 

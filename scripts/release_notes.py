@@ -3,8 +3,6 @@
 python -m scripts.release_notes TAG REPOSITORY_URL
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -8,8 +8,6 @@ A phrase is three consecutive words of a string, or a whole string of two words.
 many tests. Case, punctuation, comments and docstrings are ignored.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

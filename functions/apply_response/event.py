@@ -1,7 +1,5 @@
 """The input of the `respond` state machine, as a person pastes it from a stack's page."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field

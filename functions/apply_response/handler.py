@@ -4,8 +4,6 @@ The event names only an execution, and the input is read from Step Functions. Th
 with the response, and CloudTrail ties it to its caller, so a direct invocation cannot respond anonymously.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ The UI shows a preview and asks. Here the stack's page was the preview, so the t
 findings are still as that page showed them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Final, NamedTuple

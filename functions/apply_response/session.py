@@ -1,7 +1,5 @@
 """Lets an execution of `respond` store a response to the findings of one stack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 

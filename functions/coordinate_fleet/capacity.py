@@ -5,8 +5,6 @@ and region are scanned one after another, and the number of scans in one account
 only the first. Each fleet has all three for itself, so a second fleet lifts any of them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Creates the role sessions with which a fleet lists accounts and stacks."""
 
-from __future__ import annotations
-
 import math
 
 from coordinate_fleet.event import FleetEnvironment, FleetEvent

@@ -1,7 +1,5 @@
 """Event and environment models of the fleet function."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError

@@ -4,8 +4,6 @@ A run passes its scans to the state machine through S3. If the bucket refuses th
 before any scan, and before the step that sends its alerts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 

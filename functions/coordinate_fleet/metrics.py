@@ -1,7 +1,5 @@
 """Fleet-level CloudWatch metrics. Per-stack metrics would dominate the cost of a fleet."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import datetime
 from typing import Final

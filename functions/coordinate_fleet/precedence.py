@@ -1,7 +1,5 @@
 """Assigns a stack that several tables of the configuration select to one of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.core.stacks import SourceKind, StackId, StackRef

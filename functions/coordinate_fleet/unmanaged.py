@@ -4,8 +4,6 @@ A placeholder stack is a member of the fleet only while it has resources, or som
 region costs no request.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final, NamedTuple

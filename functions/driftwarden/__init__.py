@@ -1,7 +1,5 @@
 """Driftwarden finds and reverts edits of the AWS resources that CloudFormation or cdkd deployed."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from driftwarden.version import __version__

@@ -1,7 +1,5 @@
 """Find the nested stacks that have drift. A plan covers one stack, so its messages name them."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Salts a plan with free text, because everyone sees its id (see `gate/hidden_plans.py`)."""
 
-from __future__ import annotations
-
 from driftwarden.core.value_key import ValueKey
 from driftwarden.remediation.model.plan import PlanContent
 from driftwarden.scan.resource.result import EvaluatedResource

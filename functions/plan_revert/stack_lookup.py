@@ -4,8 +4,6 @@ Listed stacks, which the configuration file names, come first. The stacks of fle
 of their reports. Scanners write those, so a match does not mean that the stack allows reverts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Environment variables of the change event function."""
 
-from __future__ import annotations
-
 from pydantic import Field, Json
 
 from driftwarden.core.stacks import StackId, StackRef

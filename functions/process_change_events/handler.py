@@ -1,7 +1,5 @@
 """Entry point of the change event function."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from process_change_events.environment import ChangeEventEnvironment

@@ -5,8 +5,6 @@ whether the write concerns it. Each affected stack gets a scan event that lists 
 stack that the configuration lists has its own scanner, which is invoked. A fleet's scans go to a queue.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import uuid

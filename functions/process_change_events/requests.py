@@ -5,8 +5,6 @@ has hashes of its resources' names. A postponed scan is a `ScanEvent` that a sca
 It already names its stack, and lists its writes in `touched`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A stack is watched if the configuration lists it or an ancestor, or else if a fl
 scanner stores an index with hashes of its resources' names, with which change events are matched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final, NamedTuple

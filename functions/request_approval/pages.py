@@ -3,8 +3,6 @@
 A request or an outcome must go out even without its page, so every failure here is only logged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

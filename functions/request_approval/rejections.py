@@ -4,8 +4,6 @@ An outcome goes only to the approvers. The history queues a notice for the alert
 sentence on each finding of the plan until that finding's value changes.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Discovery of nested stacks, shared by the scanner and the planner."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from driftwarden.core.errors import StateError

@@ -1,7 +1,5 @@
 """Opens CloudTrail event history for a scan. A fleet's scans share its pages, and their time for authors."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache, partial
 from typing import Final

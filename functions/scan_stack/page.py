@@ -4,8 +4,6 @@ The page is written before the alert, which links to it only if the history says
 no recent edit has no page, and its scan makes no request for one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime

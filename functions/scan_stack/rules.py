@@ -1,7 +1,5 @@
 """Records the changes of the rule files that a scan reads."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 

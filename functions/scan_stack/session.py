@@ -1,7 +1,5 @@
 """Creates the clients with which a scan reaches the account of its stack."""
 
-from __future__ import annotations
-
 from driftwarden.aws.clients import Clients, build_session_name, get_default_clients
 from runtime.scan_event import ScanEvent
 

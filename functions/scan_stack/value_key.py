@@ -4,8 +4,6 @@ One failure is usually a server error. The scan then alerts as usual, but leaves
 sealed evidence can decide. If that scan fails too, it decides without the evidence, and a problem alerts.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from threading import Lock
 

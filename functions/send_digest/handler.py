@@ -1,7 +1,5 @@
 """Entry point of the function that sends the daily digest."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
 

@@ -8,8 +8,6 @@ The log alone can lack an edit, because its events have expired or could not be 
 finding history still has such an edit while it is live, so the file takes the edit from there.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

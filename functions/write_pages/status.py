@@ -1,7 +1,5 @@
 """Loads the report of the status page, within the function's time and memory."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime, timedelta
 from typing import Final

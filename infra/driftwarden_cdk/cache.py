@@ -1,7 +1,5 @@
 """The folders of `CACHE_DIR` that are built once, and that all deployments and versions share."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 import time

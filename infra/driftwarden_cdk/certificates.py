@@ -1,7 +1,5 @@
 """Passes a company's CA bundle to the programs that download something."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

@@ -5,8 +5,6 @@ an operator approves the revert with the input for the Step Functions console. O
 edit without the CLI.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

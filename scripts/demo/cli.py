@@ -1,7 +1,5 @@
 """Runs the commands of a demo against the emulator."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What a person does in the AWS console, through the API, because the emulator has no console."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -1,7 +1,5 @@
 """Shortens the messages and JSON documents that `make demo` prints. `...` marks what is left out."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container

@@ -1,7 +1,5 @@
 """Deploys the CloudFormation stacks of the demo, the tutorial and the end-to-end tests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final

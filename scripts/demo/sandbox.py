@@ -1,7 +1,5 @@
 """`make emulator` and its helpers: the local AWS account of `docs/tutorial.md`."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import signal

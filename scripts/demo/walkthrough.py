@@ -1,7 +1,5 @@
 """The progress output and the inbox of `make demo` and `make smoke`."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Deploy a cloud assembly to the emulator without the CDK CLI, which is slow to start."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Deploy Driftwarden's infrastructure to the emulator and read its outputs."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Out-of-band edits for the end-to-end tests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

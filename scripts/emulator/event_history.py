@@ -4,8 +4,6 @@ MiniStack's own recording gives every call the same user, and names most S3 oper
 are only close enough to AWS's for a demonstration. Do not use them as evidence of what CloudTrail logs.
 """
 
-from __future__ import annotations
-
 import json
 import urllib.request
 import uuid

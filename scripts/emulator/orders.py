@@ -1,7 +1,5 @@
 """Deploy and edit the sample CloudFormation stack of `orders_app.py`."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from scripts.emulator.deployment import run_cdk

@@ -4,8 +4,6 @@ This module runs inside the emulator's process. An invited account joins at once
 policy of its template, without which it takes no event from a member.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Three sample stacks: live resources and the state that cdkd would write for them."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

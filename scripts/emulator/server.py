@@ -1,7 +1,5 @@
 """Start and stop the MiniStack emulator on a free loopback port."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os

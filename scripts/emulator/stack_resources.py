@@ -3,8 +3,6 @@
 This module runs inside the emulator's process.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from typing import Any

@@ -4,8 +4,6 @@ This module runs inside the emulator's process. The evidence is in AWS's Emulato
 behavioral/stepfunctions/check_deep_sfn_language_states_runtime_escapes_retry_and_catch_rejected.py.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ministack.services import stepfunctions

@@ -5,8 +5,6 @@ value in place, as `ModifySecurityGroupRules` does for the `CidrIp` of an `AWS::
 Such a value is a gap if it cannot be compared. A wrong entry only adds a gap, so doubtful cases are listed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

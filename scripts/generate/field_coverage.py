@@ -3,8 +3,6 @@
 `make schemas` runs this module to remove the fields that are read from `unread.json`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from functools import cache, partial

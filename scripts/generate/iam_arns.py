@@ -3,8 +3,6 @@
 The format `*` means that the action does not support resource-level permissions.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

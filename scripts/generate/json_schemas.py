@@ -1,7 +1,5 @@
 """Generate the published JSON Schemas of reports, alerts, events and the approval gate's documents."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Generate `docs/reference/roles.md` from the example configuration."""
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """Record what a refresh adds to the registry schemas: when each property appeared, and what is not read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Generate `sensitive_paths.json`: the properties that botocore marks as sensitive in a create request."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Shape lookup in botocore's service models, and responses generated from them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from functools import cache
 from random import Random

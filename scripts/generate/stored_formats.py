@@ -4,8 +4,6 @@ Each line of a list has a field's path, whether it is required or else its defau
 that it allows. The committed list describes the objects that users may already have.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 from collections.abc import Iterator

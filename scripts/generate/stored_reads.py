@@ -8,8 +8,6 @@ records the hashes unless a format number must be raised first. Stored responses
 so a new botocore changes no hash.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import lzma

@@ -1,7 +1,5 @@
 """Read any declared resource type against a stub client."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import cache

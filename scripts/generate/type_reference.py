@@ -1,7 +1,5 @@
 """Generate the resource type reference."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from pathlib import Path

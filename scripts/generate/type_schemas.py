@@ -4,8 +4,6 @@ The result is `types.zip`. `driftwarden.resources.schema.store` describes the
 format. The previous file is an input too: it tells which properties are new.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import warnings

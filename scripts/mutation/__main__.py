@@ -1,7 +1,5 @@
 """Disable conditions one at a time, and list those that no test notices. Exits with 1 if there are any."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import random

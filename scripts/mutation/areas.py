@@ -1,7 +1,5 @@
 """The code in which a test must notice each disabled condition."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final

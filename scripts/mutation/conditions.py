@@ -8,8 +8,6 @@
 | An operand of `or`, except a literal default | False |
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Everything happens in one process, and no source file is changed.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import time

@@ -1,7 +1,5 @@
 """What the emulator cannot show. Such a check still runs there, but its verdict is "not checked"."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from scripts.smoke.results import Result, Verdict

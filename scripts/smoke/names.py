@@ -1,7 +1,5 @@
 """The names of the resources that one smoke test creates."""
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Asks AWS the questions that need no deployment, such as whether a stack event masks a NoEcho value."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Records what AWS answers during a scan. `tests/unit/scripts/smoke` replays such recordings."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Collection

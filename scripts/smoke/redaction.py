@@ -3,8 +3,6 @@
 A value gets the same replacement everywhere, so that a recorded request still matches its response.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

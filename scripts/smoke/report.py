@@ -1,7 +1,5 @@
 """The files for a bug report: the short result, and the full report with the recordings."""
 
-from __future__ import annotations
-
 import json
 import platform
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The assumptions, the results of their checks, and the table that shows them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

@@ -3,8 +3,6 @@
 A step runs once, when the first check needs it. If it fails, only the checks that need it are left out.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 import tempfile

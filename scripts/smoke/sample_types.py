@@ -4,8 +4,6 @@ To add a type, declare it here and in a template, and allow its revert in `app.p
 anything public, reachable or privileged. If it keeps its stack from being deleted, undo it in `cleanup.py`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Creates and edits the sample stacks. Also creates the queue and roles that the test uses."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Creates, updates and deletes a CloudFormation stack, shows the progress, and explains a failure."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress

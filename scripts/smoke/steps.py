@@ -3,7 +3,7 @@
 import traceback
 from collections.abc import Callable
 from functools import wraps
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, cast
+from typing import Any, Concatenate, Protocol, cast
 
 from driftwarden.core.errors import DriftwardenError
 from driftwarden.storage.s3 import AWS_ERRORS
@@ -15,16 +15,13 @@ class StepRunner(Protocol):
     steps: dict[object, Any]
 
 
-P = ParamSpec("P")
-T = TypeVar("T")
-RunT = TypeVar("RunT", bound=StepRunner)
-
-
 class StepFailed(DriftwardenError):
     """A step that a check needs has failed."""
 
 
-def step(subject: str) -> Callable[[Callable[Concatenate[RunT, P], T]], Callable[Concatenate[RunT, P], T]]:
+def step[**P, T, RunT: StepRunner](
+    subject: str,
+) -> Callable[[Callable[Concatenate[RunT, P], T]], Callable[Concatenate[RunT, P], T]]:
     """Make a method run once for the same arguments. If it fails, each such call raises StepFailed."""
 
     def decorate(method: Callable[Concatenate[RunT, P], T]) -> Callable[Concatenate[RunT, P], T]:

@@ -3,8 +3,6 @@
 An answer is only yes, no or skip. Free text could contain a name, and the answers are meant to be published.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

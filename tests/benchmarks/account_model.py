@@ -4,8 +4,6 @@ Each scan uses the real `RateLimiter`. The model supplies the clock, AWS's token
 botocore's standard mode (boto3 guide, "Retries").
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import random

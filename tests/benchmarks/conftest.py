@@ -1,7 +1,5 @@
 """Fixtures of all benchmarks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A sample of a fleet on the emulator: the real handlers, a simulated clock and request counts."""
 
-from __future__ import annotations
-
 import json
 import threading
 import uuid

@@ -1,7 +1,5 @@
 """Runs a feature at a usual size and at ten times that, each time in a new in-memory deployment."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Measure a benchmark's figures, compare them with `baseline.toml`, and format them."""
 
-from __future__ import annotations
-
 import gc
 import json
 import time
@@ -9,12 +7,10 @@ import tomllib
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from tests.benchmarks.sizes import choose
 from tests.support.paths import ROOT
-
-T = TypeVar("T")
 
 BASELINE: Final = Path(__file__).with_name("baseline.toml")
 RESULTS: Final = ROOT / ".cache/benchmarks.toml"
@@ -52,7 +48,7 @@ class RecordFeature(Protocol):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Measurement(Generic[T]):
+class Measurement[T]:
     """The result of a function's last call, and its lowest elapsed time and CPU time in this process."""
 
     result: T
@@ -60,7 +56,7 @@ class Measurement(Generic[T]):
     cpu_seconds: float
 
 
-def measure(function: Callable[[], T], *, rounds: int = 1) -> Measurement[T]:
+def measure[T](function: Callable[[], T], *, rounds: int = 1) -> Measurement[T]:
     """Call a function `rounds` times, or once in a tiny run."""
     elapsed, cpu = [], []
     for _ in range(choose(tiny=1, full=rounds)):

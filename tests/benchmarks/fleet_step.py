@@ -6,8 +6,6 @@ The directory has `request.json` and the objects of the reports bucket, and gets
 on disk and no test library is imported, so the memory is the function's own.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

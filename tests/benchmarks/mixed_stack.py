@@ -1,7 +1,5 @@
 """The benchmark stack: 300 resources of seven types, or a multiple of that. A tiny run has seven."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """An emulator behind a proxy that adds latency, and the resources that a command uses against it."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os

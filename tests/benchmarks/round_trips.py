@@ -5,8 +5,6 @@ is held until no thread can go on, and then all are answered at once. The counts
 the load of the machine. They are exact only on Linux, which shows whether a thread is waiting for a core.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import time
@@ -15,12 +13,10 @@ from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import pytest
 from botocore.client import BaseClient
-
-T = TypeVar("T")
 
 _POLL_SECONDS: Final = 0.001
 _QUIET_POLLS: Final = 3
@@ -28,7 +24,7 @@ _QUIET_POLLS: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Traffic(Generic[T]):
+class Traffic[T]:
     """The result of a feature, and the requests of each round trip, such as `GetObject rules.toml`."""
 
     result: T
@@ -50,7 +46,7 @@ class _Request(NamedTuple):
         return f"{self.operation} {next(filter(None, subjects), '')}".strip()
 
 
-def observe(feature: Callable[[], T]) -> Traffic[T]:
+def observe[T](feature: Callable[[], T]) -> Traffic[T]:
     """Run a feature against an in-memory account, without the waits of its rate limiter.
 
     The work of a function or state machine that the feature starts is not counted.

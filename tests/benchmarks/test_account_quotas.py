@@ -3,8 +3,6 @@
 One real scan supplies the requests. Time is simulated, so results do not depend on the machine.
 """
 
-from __future__ import annotations
-
 import io
 import zipfile
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 The estate has 50 accounts with 4 regions of 50 stacks. A sample of it runs for simulated days (`estate.py`).
 """
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

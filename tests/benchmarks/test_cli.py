@@ -1,7 +1,5 @@
 """Measure `driftwarden drift` from its start to its exit, through the shared latency proxy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict
 

@@ -1,7 +1,5 @@
 """Measure the import time of the bundled scanner against `import boto3`."""
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

@@ -1,7 +1,5 @@
 """Measure the comparison of 5,000 resources with 40 properties each, 5 % of them drifted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.compare.comparison import compare

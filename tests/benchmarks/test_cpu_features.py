@@ -1,7 +1,5 @@
 """Measure the features that mostly compute, at a usual size and at ten times that."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ The recorded properties stand in for a read through the Cloud Control API, so no
 measured. AWS would refuse some of the edited values.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any

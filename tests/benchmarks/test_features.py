@@ -1,7 +1,5 @@
 """Measure the requests and the depth of the commands, pages and functions that mostly wait for AWS."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Callable, Iterator

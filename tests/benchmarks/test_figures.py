@@ -1,7 +1,5 @@
 """A full run fails if requests or memory rise, or if CPU time doubles."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.benchmarks.figures import list_regressions

@@ -3,8 +3,6 @@
 The emulator enforces no quota. The waits come from our rate limiter, mostly for Lambda's 15 calls a second.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import time

@@ -3,8 +3,6 @@
 A proxy throttles the requests. Time is simulated, so results do not depend on the machine.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections import Counter

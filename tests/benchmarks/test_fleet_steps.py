@@ -5,8 +5,6 @@ process (see `fleet_step.py`). The page function is measured with 5,000 stacks, 
 with 200 stacks and 20,000 events.
 """
 
-from __future__ import annotations
-
 import copy
 import csv
 import json

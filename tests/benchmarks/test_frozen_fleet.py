@@ -1,7 +1,5 @@
 """Check that a deployed fleet and `drift --all` agree on the edited frozen cloud, and may read it."""
 
-from __future__ import annotations
-
 import json
 import runpy
 import shutil

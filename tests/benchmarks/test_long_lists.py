@@ -1,7 +1,5 @@
 """Measure the scan that finds one edit in a list of 1,000 elements, and the search for a list's author."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Measure the features that send no request, at a usual size and at ten times that."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What `driftwarden drift` costs beyond the requests that one stack needs."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

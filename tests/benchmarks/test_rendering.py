@@ -1,7 +1,5 @@
 """Measure redacting and rendering a report with 5,000 changes."""
 
-from __future__ import annotations
-
 import io
 from contextlib import redirect_stdout
 

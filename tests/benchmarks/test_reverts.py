@@ -1,7 +1,5 @@
 """Measure the requests and the depth of reverts, through the gate's functions, the CLI and the UI."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The depth of a feature counts the round trips that follow one another, whatever else its threads do."""
 
-from __future__ import annotations
-
 import boto3
 import pytest
 from botocore.exceptions import ClientError

@@ -1,7 +1,5 @@
 """Measure a scan of 300 resources with and without network latency."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict
 

@@ -1,7 +1,5 @@
 """Measure `driftwarden drift` on the same 300 resources, from CloudFormation and from cdkd."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import asdict, replace

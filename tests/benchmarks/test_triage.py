@@ -1,7 +1,5 @@
 """Measure the overhead of severity, snapshots, history and notifications on a scan that sends no alert."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Measure the CPU time of the UI's pages, for 300 listed stacks with 12 distinct edits each."""
 
-from __future__ import annotations
-
 import time
 from datetime import timedelta
 

@@ -3,8 +3,6 @@
 One process runs the coordinator, the scanner and the in-memory account, so its memory is an upper bound.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

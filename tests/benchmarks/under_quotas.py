@@ -5,8 +5,6 @@
 AWS_ENDPOINT_URL names an emulator. A proxy in front of it throttles as AWS does.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Fixtures for the end-to-end tests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """End-to-end tests of scans triggered by CloudTrail events, and of `make invoke`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

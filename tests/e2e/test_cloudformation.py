@@ -1,7 +1,5 @@
 """A CDK app that the CDK CLI deploys, watched with IAM enforced in an account without a cdkd bucket."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """End-to-end tests of scheduled scans: reports, alerts and exit status."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """End-to-end test of the alerts for one finding, from the edit to its resolution."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

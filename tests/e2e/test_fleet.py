@@ -3,8 +3,6 @@
 The emulator runs the map, its reader and its children. It ignores the writer of results and does not redrive.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ This downloads packages from PyPI and npm. DRIFTWARDEN_TEST_INSTALLER can be `pi
 `uv`, and DRIFTWARDEN_TEST_SOURCE a Git URL such as git+file://localhost/PATH@COMMIT, instead of the wheel.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Interrupt a revert of ten resources with a signal."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Scan and revert stacks in a listed account and in an organization, with IAM and the two-person check."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any, Final

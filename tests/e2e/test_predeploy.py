@@ -1,7 +1,5 @@
 """Predict, deploy and compare: an edit that is said to stay or to be adopted must survive."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

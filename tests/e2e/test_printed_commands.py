@@ -3,8 +3,6 @@
 The last test uses the same deployment to check ownership and nested stacks under the deployed roles.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 Where the emulator cannot show both cases, the responses are written after AWS's API reference.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

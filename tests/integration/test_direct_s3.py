@@ -1,7 +1,5 @@
 """The shortcut for S3 requests answers as moto does over HTTP, and steps aside when a request should fail."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

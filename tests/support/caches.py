@@ -3,8 +3,6 @@
 Set DRIFTWARDEN_TEST_CACHES=0 to run without these caches. `.ci/run` does so for part of the suite.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

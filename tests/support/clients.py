@@ -1,7 +1,5 @@
 """Clients with which tests create and inspect resources on moto."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

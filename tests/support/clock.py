@@ -3,8 +3,6 @@
 A test that needs only one moment uses `time_machine.travel` itself. Neither changes `time.monotonic`.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Answers the reads that moto lacks as an endpoint without the operation does. moto would raise."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The folders that tests read files from."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

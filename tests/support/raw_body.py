@@ -1,7 +1,5 @@
 """The body of an HTTP response that a test gives to botocore."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from io import BytesIO
 from typing import Any

@@ -1,7 +1,5 @@
 """The order of test files. The short files run first, so that most failures show within minutes."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """Scan state records without AWS."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

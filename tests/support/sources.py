@@ -1,7 +1,5 @@
 """The source text of each shipped module, by its path in the repository."""
 
-from __future__ import annotations
-
 from tests.support.paths import ROOT
 
 SOURCES = {

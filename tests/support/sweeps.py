@@ -1,7 +1,5 @@
 """Limits the slow sweeps to a fixed sample of their cases. Only `make test-release` runs the other cases."""
 
-from __future__ import annotations
-
 import zlib
 from collections import defaultdict
 from collections.abc import Container, Iterable

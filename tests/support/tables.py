@@ -1,7 +1,5 @@
 """Table tests whose rows have names."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """Share expensive fixtures between pytest-xdist workers."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Source checks that the import contracts in `.importlinter` cannot express."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

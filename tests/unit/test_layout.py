@@ -1,7 +1,5 @@
 """The tests mirror the packages, and share code only through `tests/support`."""
 
-from __future__ import annotations
-
 import re
 from configparser import ConfigParser
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Each link in the documentation, messages, errors and help leads to a page and a heading that exist."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Mapping

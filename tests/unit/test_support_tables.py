@@ -1,7 +1,5 @@
 """The tables of fakes, harnesses and builders in CONTRIBUTING.md match `tests/support`."""
 
-from __future__ import annotations
-
 import re
 
 from tests.support.paths import ROOT

@@ -1,7 +1,5 @@
 """Messages and help use the terms of the documentation, and the code has one name for each thing."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The check of the tutorial notices a wrong line, and skips no block."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.docs.transcripts import OutputMatcher, Step, parse_steps

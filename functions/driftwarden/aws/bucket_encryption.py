@@ -4,8 +4,6 @@ S3 needs none, but many service control policies deny a PutObject without `x-amz
 The header overrides the bucket's default, so `aws:kms` without a key would switch to AWS's managed key.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from botocore.exceptions import BotoCoreError, ClientError

@@ -1,7 +1,5 @@
 """The attempts, timeouts and connections of each kind of AWS client."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 

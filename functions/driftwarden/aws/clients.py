@@ -1,7 +1,5 @@
 """AWS clients, created lazily and cached per service, region and retry policy."""
 
-from __future__ import annotations
-
 import copy
 import math
 import os

@@ -1,7 +1,5 @@
 """Links to the AWS Management Console."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import quote, unquote

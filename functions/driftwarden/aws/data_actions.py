@@ -3,8 +3,6 @@
 IAM ignores the case of action names, and some registry schemas write `s3:getObject`.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

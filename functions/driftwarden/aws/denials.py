@@ -1,7 +1,5 @@
 """Turn an access denial into the change to the deployment that fixes it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable

@@ -3,8 +3,6 @@
 The helpers accept any exception, so callers need not import botocore.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.errors import iter_causes

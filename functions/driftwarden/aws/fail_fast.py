@@ -4,11 +4,9 @@ A stack in any region can attach a policy to an IAM role. An alert about a role,
 therefore list the stacks of every enabled region. One region's outage must not hold them up.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -16,14 +14,12 @@ from driftwarden.aws.clients import Clients
 from driftwarden.aws.error_codes import THROTTLING_CODES, get_error_code
 from driftwarden.aws.errors import is_aws_unavailable
 
-T = TypeVar("T")
-
 _OUTAGE_SECONDS: Final = 300
 _outage_ends: Final[dict[tuple[str, str], float]] = {}
 """Until when this process gives an endpoint only short timeouts, as a Unix time, by service and region."""
 
 
-def read_failing_fast(clients: Clients, service: str, region: str, read: Callable[[Any], T]) -> T:
+def read_failing_fast[T](clients: Clients, service: str, region: str, read: Callable[[Any], T]) -> T:
     """Return `read(client)`, and give up after three attempts if the endpoint is down.
 
     Two attempts have short timeouts. The third has the usual ones, because a slow endpoint looks the same as
@@ -41,7 +37,7 @@ def read_failing_fast(clients: Clients, service: str, region: str, read: Callabl
     return read(clients.retrying_client(service, region))
 
 
-def _read_three_times(clients: Clients, service: str, region: str, read: Callable[[Any], T]) -> T:
+def _read_three_times[T](clients: Clients, service: str, region: str, read: Callable[[Any], T]) -> T:
     try:
         return read(clients.probe_client(service, region))
     except (BotoCoreError, ClientError) as error:

@@ -3,8 +3,6 @@
 An error that only means "not configured" or "deleted" is no failure, so the caller of a request logs it.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Each client keeps its idle connections, so a scan of all regions can hold thousa
 with a soft limit of 256.
 """
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from typing import Final

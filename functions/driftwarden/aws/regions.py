@@ -1,7 +1,5 @@
 """The regions in which an account can have stacks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from botocore.exceptions import BotoCoreError, ClientError

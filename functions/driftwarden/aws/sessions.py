@@ -1,7 +1,5 @@
 """boto3 sessions that validate responses and refresh assumed-role credentials."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from functools import cache

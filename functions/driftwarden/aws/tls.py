@@ -4,8 +4,6 @@ urllib3 reloads the bundle for every connection, which costs about 20 ms of CPU.
 attributes of botocore's HTTP session; if they change, clients keep their own context.
 """
 
-from __future__ import annotations
-
 import ssl
 import threading
 from collections.abc import Callable

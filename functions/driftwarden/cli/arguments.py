@@ -4,8 +4,6 @@ For example, `--by "$ROLE"` is empty if the variable is unset. That must not mea
 which would write a rule for everyone's edits.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

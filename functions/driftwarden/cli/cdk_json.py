@@ -1,7 +1,5 @@
 """Reads cdkd's setting from the `cdk.json` in the current folder, as cdkd does."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

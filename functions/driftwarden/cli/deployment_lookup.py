@@ -1,7 +1,5 @@
 """The one lookup of the deployment that the steps of a command share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

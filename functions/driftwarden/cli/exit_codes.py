@@ -1,7 +1,5 @@
 """Exit codes that the commands share. Those of a scan's result are in `core/exit_codes.py`."""
 
-from __future__ import annotations
-
 from typing import Final
 
 SUCCESS: Final = 0

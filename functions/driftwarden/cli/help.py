@@ -1,7 +1,5 @@
 """Command classes whose `--help` has examples, exit statuses and sections."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """What `main` shares with the command that it runs, as the object of click's context."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING

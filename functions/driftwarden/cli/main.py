@@ -1,7 +1,5 @@
 """Runs a command line, and converts each error to a message and an exit code."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

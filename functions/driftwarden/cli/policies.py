@@ -1,7 +1,5 @@
 """Names the IAM policy that a command needs, after AWS has denied one of its requests."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.aws.error_codes import is_denied

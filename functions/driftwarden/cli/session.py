@@ -1,7 +1,5 @@
 """The session of a command: the AWS clients, stacks and output that all its steps use."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Entry point of the `driftwarden` console script."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 import sys

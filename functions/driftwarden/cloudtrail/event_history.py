@@ -7,8 +7,6 @@ Terms:
         windows a service was idle, so that those need no search.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time

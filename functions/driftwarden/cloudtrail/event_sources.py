@@ -4,8 +4,6 @@ A CloudTrail record can concern a resource if its `list_written_sources` and the
 have a source in common, such as `sqs.amazonaws.com`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import cache

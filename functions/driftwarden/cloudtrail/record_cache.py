@@ -3,8 +3,6 @@
 The records can contain secrets, so they exist only in memory.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple

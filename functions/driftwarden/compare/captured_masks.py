@@ -4,8 +4,6 @@ Newer cdkd releases capture `***` where they cannot pair a returned secret with 
 without keys. The template still has the reference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -7,8 +7,6 @@ A locator descends into both values, and pairs the elements of each list. Three 
 - `_Locator` uses `==`. It serves the values that no differ has compared, such as a watched field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from difflib import SequenceMatcher

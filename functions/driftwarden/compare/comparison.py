@@ -5,8 +5,6 @@
 3. Drop the differences that other stacks declare (`owners/ownership.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial

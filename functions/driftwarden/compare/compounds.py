@@ -1,7 +1,5 @@
 """Combine the differences in the members of a `Compound` into one, and separate them again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ A field can also be missing inside a property. For example, if a template has
 missing.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache

@@ -4,8 +4,6 @@ For example, one difference at `Tags` becomes a modified `Tags.team` and an adde
 be accepted or reverted alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

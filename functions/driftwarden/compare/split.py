@@ -3,8 +3,6 @@
 An element's difference, such as `Tags.team`, has the difference of the whole list as its `parent`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ A declared property can also have been removed. AWS omits many properties from i
 counts only if a read always returns it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 They are reported even if cdkd captured them after a deploy, because the template never asked for them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace

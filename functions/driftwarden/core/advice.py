@@ -4,8 +4,6 @@ A deploy compares the template with the previous one, not with AWS, and skips un
 again therefore repairs nothing, and no message may suggest it.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The answer to a question that a scan cannot always decide, such as whether a stack declares a value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final, Literal, NoReturn

@@ -3,8 +3,6 @@
 botocore's `ArnParser` makes the same split, but the comparison and `--help` must not load botocore.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, NamedTuple
 

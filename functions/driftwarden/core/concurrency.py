@@ -2,23 +2,19 @@
 
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, TypeVar, overload
-
-T = TypeVar("T")
-R = TypeVar("R")
-S = TypeVar("S")
+from typing import Any, overload
 
 
-def map_concurrently(function: Callable[[T], R], items: Iterable[T], max_workers: int = 16) -> list[R]:
+def map_concurrently[T, R](function: Callable[[T], R], items: Iterable[T], max_workers: int = 16) -> list[R]:
     """Return the result for each item, in order. An error is raised once the running calls have ended."""
     with ThreadPoolExecutor(max_workers) as pool:
         return list(pool.map(function, items))
 
 
 @overload
-def call_concurrently(first: Callable[[], R], second: Callable[[], S], /) -> tuple[R, S]: ...
+def call_concurrently[R, S](first: Callable[[], R], second: Callable[[], S], /) -> tuple[R, S]: ...
 @overload
-def call_concurrently(
+def call_concurrently[R, S, T](
     first: Callable[[], R], second: Callable[[], S], third: Callable[[], T], /
 ) -> tuple[R, S, T]: ...
 def call_concurrently(*functions: Callable[[], Any]) -> tuple[Any, ...]:

@@ -4,8 +4,6 @@ A resource's construct path is the `aws:cdk:path` of its template, such as `Prod
 starts with the path of its stack, which for a nested stack starts with that of the parent.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase

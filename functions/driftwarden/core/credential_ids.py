@@ -1,7 +1,5 @@
 """Hashes for matching resources whose physical id or URL is a credential, or contains one."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The CloudFormation outputs that identify Driftwarden's own stacks."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

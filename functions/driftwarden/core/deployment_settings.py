@@ -3,8 +3,6 @@
 Advice is a lower-case clause without a period.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Mapping

@@ -8,12 +8,10 @@ finding whose request is not known counts as a request of its own, so only its r
 """
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.severity import SeverityLevel
-
-T = TypeVar("T")
 
 
 class EditKey(NamedTuple):
@@ -31,7 +29,7 @@ class EditKey(NamedTuple):
     rule: str
 
 
-def group_edits(findings: Iterable[T], identify: Callable[[T], EditKey]) -> list[list[T]]:
+def group_edits[T](findings: Iterable[T], identify: Callable[[T], EditKey]) -> list[list[T]]:
     """Return the findings of each edit, the most severe first. Edits are in the order of their first finding.
 
     Args:

@@ -4,13 +4,9 @@ Some checks of an edited security group rule read all of the group's rules, such
 one. Without a cache, 500 edited rules would parse the same 1,000 rules 500 times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any, Final, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Final
 
 _MAX_ELEMENTS: Final = 4096
 """Both versions of a list of 1,000 elements must fit, or each pass would evict what the next one needs."""
@@ -23,7 +19,7 @@ def is_flat(element: Any) -> bool:
     return type(element) is dict and _PLAIN_TYPES.issuperset(map(type, element.values()))
 
 
-def apply_cached(function: Callable[[Any], T], element: Any) -> T:
+def apply_cached[T](function: Callable[[Any], T], element: Any) -> T:
     """Return `function(element)`, from a cache if the element `is_flat`.
 
     The function must depend on nothing else, and its result must be immutable. The cache outlives a scan,

@@ -6,8 +6,6 @@ A gap is acknowledged if, for example, an ignore rule covers it. Three tests tol
 - `is_incomplete` tolerates all but fixable gaps that are not acknowledged. It decides the exit code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final

@@ -1,21 +1,15 @@
 """Keeps a bug in rating or formatting one value from stopping a whole report or alert."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
 
 from driftwarden.core.errors import summarize_error
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 log = logging.getLogger(__name__)
 
 
-def fall_back_to(fallback: Callable[..., T]) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def fall_back_to[T, **P](fallback: Callable[..., T]) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Return a decorator that logs any error of a function, and calls `fallback` with the same arguments.
 
     Whoever edits a resource chooses its values, so no value may be able to hide the other findings. The

@@ -1,7 +1,5 @@
 """Tunes Python's garbage collector for the CLI and the Lambda functions."""
 
-from __future__ import annotations
-
 import gc
 from typing import Final
 

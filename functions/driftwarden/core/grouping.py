@@ -1,13 +1,9 @@
 """Groups items that are not sorted, which `itertools.groupby` cannot."""
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import TypeVar
-
-K = TypeVar("K", bound=Hashable)
-T = TypeVar("T")
 
 
-def group_by(items: Iterable[T], get_key: Callable[[T], K]) -> dict[K, list[T]]:
+def group_by[T, K: Hashable](items: Iterable[T], get_key: Callable[[T], K]) -> dict[K, list[T]]:
     """Group items by a key, keeping their order."""
     groups: dict[K, list[T]] = {}
     for item in items:
@@ -15,7 +11,7 @@ def group_by(items: Iterable[T], get_key: Callable[[T], K]) -> dict[K, list[T]]:
     return groups
 
 
-def interleave(items: Iterable[T], get_key: Callable[[T], Hashable]) -> list[T]:
+def interleave[T](items: Iterable[T], get_key: Callable[[T], Hashable]) -> list[T]:
     """Return the first item of each key, then the second of each, and so on."""
     numbered = (pair for group in group_by(items, get_key).values() for pair in enumerate(group))
     return [item for _, item in sorted(numbered, key=lambda pair: pair[0])]

@@ -3,8 +3,6 @@
 They name the source that it came from. The bare name would install whatever a public index has under it.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

@@ -1,8 +1,4 @@
-"""Pydantic base classes for Driftwarden's JSON documents and events.
-
-Scanner modules that define models avoid `from __future__ import annotations`, because Pydantic would compile
-each string annotation on every cold start.
-"""
+"""Pydantic base classes for Driftwarden's JSON documents and events."""
 
 from datetime import datetime
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Identify list elements by name."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from typing import Any, Final
 

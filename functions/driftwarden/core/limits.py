@@ -4,8 +4,6 @@ They apply to new input, in every command, form and execution input. What is alr
 its size.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.errors import UsageError

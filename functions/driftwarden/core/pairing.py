@@ -7,8 +7,6 @@ verdict gives up, so an element that has neither a partner nor a key costs one p
 A set of positions in a list is an integer with one bit for each, because searches mostly intersect such sets.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence

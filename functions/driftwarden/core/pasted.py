@@ -3,8 +3,6 @@
 For example, an id from a chat message ends with a comma, and one from a Windows file with a carriage return.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from typing import Final
 

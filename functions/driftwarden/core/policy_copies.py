@@ -5,8 +5,6 @@ ends with its target, as in `PolicyDocument.Statement.@role/web`. A rule for `Po
 therefore covers all copies.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.model import PropertyPath

@@ -1,7 +1,5 @@
 """Compare property paths, and read, replace or traverse nested property values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import takewhile
 from typing import Any

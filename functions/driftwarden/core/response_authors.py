@@ -6,8 +6,6 @@ execution's ARN, which CloudTrail ties to its caller, followed by the name that 
     arn:aws:states:eu-west-1:111122223333:execution:Driftwarden-respond:4f1c/Ann%20Lee
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import quote, unquote

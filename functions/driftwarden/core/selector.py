@@ -4,8 +4,6 @@ For example, the argument `Orders:Tags` `includes` the resource Orders. It `cove
 `Tags.team`, but `names` only `Tags`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """Validation of configuration settings, with errors that say what to write instead."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Annotated, Any, Final

@@ -1,7 +1,5 @@
 """What a stack argument means. Every command and the approval gate select stacks with a `StackQuery`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass

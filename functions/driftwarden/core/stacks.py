@@ -1,7 +1,5 @@
 """The identity of a stack, and the origin of its declared state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum

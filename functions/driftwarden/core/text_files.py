@@ -3,8 +3,6 @@
 Windows PowerShell writes UTF-16, or UTF-8 with a byte order mark. Both are accepted, as is plain UTF-8.
 """
 
-from __future__ import annotations
-
 import codecs
 import os
 import shutil

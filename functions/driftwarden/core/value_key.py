@@ -4,8 +4,6 @@ Viewers read the finding history, and could test a guessed password against a pl
 under `values/`, so exactly those who may read a hidden value can check a hash of it.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Checks on reverts of discovered stacks that the approval gate and the fleet scanner share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Finds the deployed scanner of a stack, and invokes it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Any, Final

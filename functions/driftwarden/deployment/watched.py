@@ -1,7 +1,5 @@
 """Which stacks a deployment watches, and why it does not watch another."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cached_property

@@ -5,8 +5,6 @@ only one target, so neither can be reverted alone. A security group rule that wa
 finding for its old values and another for its new values, and both have the rule's id.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from driftwarden.core.findings import Finding

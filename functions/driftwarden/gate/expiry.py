@@ -3,8 +3,6 @@
 Only the finding history shows an end. Scanners write it, so it can prevent a write but never cause one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

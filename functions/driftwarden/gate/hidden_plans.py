@@ -4,8 +4,6 @@ A plan with free text is stored twice: whole under `values/`, and under `plans/`
 a hash of its content, so the whole plan also gets a `salt`, without which nobody can test a guess.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """S3 keys of the approval gate's documents in the reports bucket."""
 
-from __future__ import annotations
-
 import hashlib
 
 from driftwarden.core.stacks import StackRef

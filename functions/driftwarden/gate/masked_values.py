@@ -5,8 +5,6 @@ the encrypted key travel in the run's input, which cannot be modified. Only the 
 so a reader of the input cannot test a guess. They are not part of the plan, whose id must be reproducible.
 """
 
-from __future__ import annotations
-
 import hmac
 from base64 import b64decode, b64encode
 from collections.abc import Callable

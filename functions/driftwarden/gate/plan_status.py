@@ -1,7 +1,5 @@
 """The state of a request, which `revert show`, the UI and the request's stored page all display."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 Scanning and planning can take a minute. Until then, a request has no run for `list_requests` to find.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress

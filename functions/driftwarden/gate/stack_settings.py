@@ -1,7 +1,5 @@
 """Settings, credentials and planning for a stack that allows reverts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial

@@ -7,8 +7,6 @@ Checking a patch takes a pass through the whole file. So one patch is first trie
 it is refused, one for each half of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

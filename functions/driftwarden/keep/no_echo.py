@@ -1,7 +1,5 @@
 """Keep the values of a local template's NoEcho parameters out of all output."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Find the line of a CDK app that creates each construct, from the stack traces in its cloud assembly."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

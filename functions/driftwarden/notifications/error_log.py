@@ -4,8 +4,6 @@ For example, S3 denies a scan's report, and the scan must still send its alert. 
 and the function decides at its end whether to fail.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Counts the edits that were found on each of the last days, for the overview's chart."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from datetime import date, timedelta

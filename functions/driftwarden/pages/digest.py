@@ -1,7 +1,5 @@
 """A digest as a self-contained HTML page. It has each finding once, with all its changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -4,8 +4,6 @@ The latest report is that of the last full scan, so a revert or a partial scan d
 page takes its values from that report, and each finding's state from the history, as the index page does.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

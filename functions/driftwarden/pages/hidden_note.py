@@ -1,7 +1,5 @@
 """Notices that a page has a value such as `(hidden 1)`, so that every page explains it, and only once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final

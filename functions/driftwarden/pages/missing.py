@@ -1,7 +1,5 @@
 """The replacements for an HTML page that has moved or could not be rendered. They need no template engine."""
 
-from __future__ import annotations
-
 from html import escape
 
 from driftwarden.core.errors import summarize_error

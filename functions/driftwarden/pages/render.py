@@ -3,8 +3,6 @@
 The Content Security Policy allows only the inline style and script, by hash.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Iterable

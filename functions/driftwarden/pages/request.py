@@ -1,7 +1,5 @@
 """The stored page of a request for a revert. It has hidden values, so it belongs under `values/`."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """A stack with its edits, as every page shows them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property

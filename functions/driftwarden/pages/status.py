@@ -1,7 +1,5 @@
 """The overview of all stacks: the status page in S3, and the first page of the UI."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial

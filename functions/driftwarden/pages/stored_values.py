@@ -1,7 +1,5 @@
 """Looks up the values that the event log and a revert's outcome lack, because every viewer can read those."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Lays out the two values of a finding or of a planned write. All input must be redacted."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple

@@ -7,8 +7,6 @@ parameter. cdkd stores no template, so the result is then undetermined.
 CloudFormation can also return a deployed `café` as `caf?`. Such text is called lossy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final

@@ -4,8 +4,6 @@ A new template refers to what is deployed, as in `!GetAtt Queue.Arn`. CloudForma
 deployed template and its resources, and cdkd from its state file. `DeployedStack` hides the difference.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from dataclasses import dataclass

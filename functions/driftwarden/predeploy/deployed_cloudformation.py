@@ -1,7 +1,5 @@
 """Answer a new template's references, such as `!GetAtt Queue.Arn`, from a deployed CloudFormation stack."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

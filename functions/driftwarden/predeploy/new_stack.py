@@ -1,7 +1,5 @@
 """What a deploy would send for one stack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -4,11 +4,8 @@ Suppose that a template declares `DesiredCount: 1`, and auto scaling has raised 
 a scan does not report it. But an update of the service sends 1 again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import TypeVar
 
 from driftwarden.compare.split import find_differences
 from driftwarden.core.difference import Difference
@@ -29,10 +26,8 @@ from driftwarden.secrets.by_path.mask import merge_masks
 from driftwarden.secrets.output.moved import mask_moved_secrets
 from driftwarden.secrets.resolve.baseline import resolve_baseline
 
-ScopeT = TypeVar("ScopeT", bound=StackScope)
 
-
-def report_operation(scope: ScopeT) -> ScopeT:
+def report_operation[ScopeT: StackScope](scope: ScopeT) -> ScopeT:
     """Return a scope whose comparisons do not expect the changes of normal operation."""
     return replace(scope, context=replace(scope.context, reports_operation=True))
 

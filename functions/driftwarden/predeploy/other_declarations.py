@@ -4,8 +4,6 @@ For example, someone adds a rule to a security group, and the new template has a
 `AWS::EC2::SecurityGroupIngress` for that rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from enum import Enum, auto

@@ -4,8 +4,6 @@ A parameter has the value that the deploy passes, or else the deployed value tha
 default. Without any, it gets a token (a placeholder text), and what depends on it "may change".
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -11,8 +11,6 @@ Each of these sets `Stage` and `Wait`:
 No error repeats a value, or a part of one that might be a key, because a value can be a secret.
 """
 
-from __future__ import annotations
-
 import json
 import os.path
 import re

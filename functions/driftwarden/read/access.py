@@ -1,7 +1,5 @@
 """Rate-limited read requests to AWS."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -3,8 +3,6 @@
 A read includes what AWS is still applying to the resource: its pending values, and its status.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Read the live attributes that a template refers to with `Fn::GetAtt`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -6,8 +6,6 @@ For example, one `DescribeAlarms` request returns many alarms. Each alarm's cach
 that builds the response to that alarm's own request from its item in the batch response.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

@@ -6,8 +6,6 @@ are sub-calls, such as `ListRolePolicies`.
 A botocore error becomes a ReadError that names the request, and says what to do.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Read resources with the Cloud Control API."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.aws.denials import find_denied_action

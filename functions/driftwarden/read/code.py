@@ -1,7 +1,5 @@
 """Download and hash the code of a Lambda function."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import re

@@ -5,8 +5,6 @@ them, `call` sends the request, and `get` looks up a value in the stored respons
 the main call, and the others are sub-calls.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import partial

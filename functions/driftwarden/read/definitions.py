@@ -1,7 +1,5 @@
 """Download the definitions that templates keep in S3."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import closing
 from datetime import datetime

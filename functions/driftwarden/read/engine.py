@@ -4,8 +4,6 @@ The first declared call is the main call, which shows whether the resource exist
 For a queue, the main call is `GetQueueAttributes`, and `ListQueueTags` is a sub-call.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Keeps what AWS answered about one resource, so that a scan can compare it again without asking again."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ For example, someone deletes a bucket, and another account creates a bucket of t
 is still deleted, whatever the new bucket's configuration is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Prefetched or inferred data may only confirm that a resource is unchanged. On an
 read again directly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 

@@ -6,8 +6,6 @@ that AWS's Emulator Evaluation Suite recorded in us-west-2, in
 quota page or API reference, except where a comment says that AWS publishes none.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

@@ -4,8 +4,6 @@ Quotas are shared with other scans, deploys and console users in the account. Th
 signal of how much is left.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final
 

@@ -5,8 +5,6 @@ has a free slot. Workers post events to the thread that called `run_all`, which 
 locks are needed.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import time
@@ -16,7 +14,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from queue import SimpleQueue
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from driftwarden.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY
 
@@ -29,11 +27,9 @@ _MAX_SLEEPING_THREADS: Final = 96
 _HELPER_PRIORITY: Final = -1
 """Reads in progress finish before new ones start."""
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class ReadJob(Generic[T]):
+class ReadJob[T]:
     """A unit of work.
 
     Attributes:
@@ -57,7 +53,7 @@ class ReadScheduler:
         self._queues: _JobQueues | None = None
         self._active = 0
 
-    def run_all(
+    def run_all[T](
         self, jobs: Sequence[ReadJob[T]], *, on_result: Callable[[ReadJob[T], T], None] | None = None
     ) -> list[T]:
         """Run the jobs and their dependencies. An exception in a job propagates.
@@ -104,7 +100,7 @@ class ReadScheduler:
             threads.shutdown(wait=True, cancel_futures=True)
         return [results[job] for job in jobs]
 
-    def run_concurrently(
+    def run_concurrently[T](
         self, service: str, region: str, calls: Sequence[Callable[[], T]]
     ) -> list[Future[T]]:
         """Run a job's calls in its own thread and in any free slots; return a future per call.

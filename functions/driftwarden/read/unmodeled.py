@@ -9,8 +9,6 @@ A shape is botocore's description of a part of a response. Looking one up has th
 - None: we cannot tell, so the property is compared as usual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

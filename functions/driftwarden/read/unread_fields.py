@@ -8,8 +8,6 @@ gap.
 converting the stored responses again. No request is sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ to whatever reads it with `Fn::GetAtt`. It keeps its old value if the new one co
 change an output that another stack reads, because nobody has reviewed that in a template.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

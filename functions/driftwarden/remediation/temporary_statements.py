@@ -4,8 +4,6 @@ A policy is one finding with one acceptance. Suppose that a `Deny` freezes a buc
 days. Tom adds a grant and accepts it without an expiry. That acceptance would cover the `Deny` for good.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.core.errors import UsageError

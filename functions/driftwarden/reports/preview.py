@@ -5,8 +5,6 @@ therefore has no string value, map key, physical id or error message. It shows c
 top-level property names, booleans, and numbers that are too short to be masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

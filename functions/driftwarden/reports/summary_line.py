@@ -3,8 +3,6 @@
 For example, `✗ Shop (eu-west-1): 1 resource drifted — 5 resources checked`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sized
 from typing import Final
 

@@ -5,8 +5,6 @@ a VPC's default security group, so each rule there that no stack declares is rep
 `Custom::AmplifyDynamoDBTable` manages the table of an Amplify data model.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ if their update passes a role, reads or shares a secret, or runs code on instanc
 has room for few more.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.resources.spec.iam_actions import LOG_DELIVERY

@@ -4,8 +4,6 @@ For example, it returns only the id of a replication group while ElastiCache mod
 remove a property that the schema requires, so an answer that lacks one says nothing about the others either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from driftwarden.core.model import Properties

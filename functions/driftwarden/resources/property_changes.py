@@ -1,7 +1,5 @@
 """Pairs the desired and live values of the properties for which a type declares consequences."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final

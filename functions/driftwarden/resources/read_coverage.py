@@ -1,7 +1,5 @@
 """State which paths the read of a resource type covers, from its schema and its declaration."""
 
-from __future__ import annotations
-
 from driftwarden.resources.schema.types import SchemaPath, TypeSchema
 from driftwarden.resources.spec.types import ResourceType
 

@@ -1,7 +1,5 @@
 """Convert scalars to the types that an API or a registry schema defines."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Resource types that are never compared."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ The planner refuses such a value, and a finding with it offers no revert. Permis
 checks of writes are not considered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

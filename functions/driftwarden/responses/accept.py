@@ -3,8 +3,6 @@
 An acceptance is stored beside the rule file. With `--ignore-file`, it is a rule that pins the value instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

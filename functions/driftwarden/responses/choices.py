@@ -1,7 +1,5 @@
 """One edit with its present values, and the responses that its page offers."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Converts what the commands know about a finding to the input of `wording/description.py`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Checks what a person enters for a response: the reason and the last day."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 
 from driftwarden.core.errors import UsageError

@@ -1,7 +1,5 @@
 """Proposes to add or remove ignore rules. A reported finding needs no access to its resource."""
 
-from __future__ import annotations
-
 import glob
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence

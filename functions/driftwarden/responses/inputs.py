@@ -6,8 +6,6 @@ It has three parts: its expiry, a keyed hash of the findings as the page showed 
 with the action and its scope. The separate hash tells an outdated input from a forged one.
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 import re

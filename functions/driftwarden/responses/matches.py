@@ -1,7 +1,5 @@
 """Finds the findings that ignore rules hide, for review before the rule file changes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from itertools import chain

@@ -1,7 +1,5 @@
 """Where a response reports what it does, such as a terminal."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from driftwarden.secrets.by_value.redact import Redactor

@@ -5,8 +5,6 @@ opens this page in the S3 console, reads the value, and pastes the input that ac
 state machine. The page is stored under `values/`, so only those who may read hidden values get its tokens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

@@ -5,8 +5,6 @@ forms, so a response gets one input with the values that the form includes, and 
 token names its findings, so the first further values also get a signed input each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

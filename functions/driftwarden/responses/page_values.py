@@ -5,8 +5,6 @@ only in the report of the last scan that saw it. A partial scan also lacks the v
 did not read, and a failed scan lacks all.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Runs the deployed scanners after a response, so that `status` shows it at once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import chain
 from typing import Final

@@ -3,8 +3,6 @@
 An acceptance suppresses a finding while it has one live value, so it must record the value that the user saw.
 """
 
-from __future__ import annotations
-
 import shlex
 
 from driftwarden.core.advice import UNREAD_VALUES, format_cli_command

@@ -1,7 +1,5 @@
 """Adds and removes the rules of `accept` and `ignore`, in the stored rule file or in a local one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

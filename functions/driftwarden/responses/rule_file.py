@@ -1,7 +1,5 @@
 """Shows, compares and stores the text of a rule file."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from difflib import unified_diff
 from typing import Final

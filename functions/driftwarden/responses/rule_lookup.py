@@ -4,8 +4,6 @@
 each. Those findings can be on one resource, or on the same logical id in many stacks.
 """
 
-from __future__ import annotations
-
 import glob
 from collections import defaultdict
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Predicts whether an ignore rule hides a finding, so that a command can show or remove the rule."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.core.formatting.paths import matches_path

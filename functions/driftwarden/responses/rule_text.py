@@ -1,7 +1,5 @@
 """Write the ignore rule for a finding, and add or remove rules in the text of a file."""
 
-from __future__ import annotations
-
 import glob
 import hashlib
 import json

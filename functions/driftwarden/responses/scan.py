@@ -1,7 +1,5 @@
 """Runs the deployed scanner of one stack."""
 
-from __future__ import annotations
-
 from driftwarden.aws.error_codes import describe_credential_error, is_denied
 from driftwarden.core.errors import DriftwardenError, UnknownOutcomeError, iter_causes
 from driftwarden.core.stacks import StackId

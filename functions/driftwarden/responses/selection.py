@@ -4,8 +4,6 @@ A finding is taken from a scanner's report if there is one, because a responder 
 Each interface decides what happens to the other findings. For example, a command scans their stacks.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """What a response needs from its interface: who responds, and where findings and responses are stored."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Loads findings from the histories and reports that a deployment stores."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeAlias

@@ -8,8 +8,6 @@ This is the output of `--why`. A decision has a verdict, and a `rule`: the sente
 A person's acceptance of a finding is only one such reason, and is a `suppression` here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 

@@ -4,8 +4,6 @@ Only a deploy's own state says which of its new values are correct, and which ar
 scanned again with that state or, if there is none yet, its new texts must be masked.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

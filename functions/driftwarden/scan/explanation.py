@@ -3,8 +3,6 @@
 `accepted` in JSON means that the value was checked and is fine, for whatever reason.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from driftwarden.compare.values.string_rules import get_value_kind

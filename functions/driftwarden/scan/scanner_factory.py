@@ -1,7 +1,5 @@
 """Creates the `ResourceScanner` of each stack from the settings of a scan."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

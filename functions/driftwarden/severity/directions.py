@@ -4,8 +4,6 @@ For example, any new value in an event pattern is high, but one more alternative
 is the `untrue_for` of a rule, and gets a changed leaf and the resource's expected properties.
 """
 
-from __future__ import annotations
-
 from driftwarden.core.model import Properties
 from driftwarden.severity import triggers
 from driftwarden.severity.leaf_changes import LeafChange

@@ -4,8 +4,6 @@ For example, `Rules` changes from `[{"Id": "a", "Days": 30}]` to `[{"Id": "a", "
 change is `Rules.*.Days`, from 30 to 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import zip_longest

@@ -4,8 +4,6 @@ That depends on the rule's actions. If it forwards, narrower conditions admit fe
 403 or asks for a sign-in, narrower conditions let more requests pass it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@
 stand for unknown text.
 """
 
-from __future__ import annotations
-
 import re
 from fnmatch import fnmatchcase
 from itertools import starmap

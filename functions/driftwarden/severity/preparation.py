@@ -1,7 +1,5 @@
 """Add the context that a difference needs to be rated: its policy, its list or its default."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The built-in severity rule type."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase

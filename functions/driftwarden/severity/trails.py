@@ -4,8 +4,6 @@ Each selector becomes one or more filters. For example, write-only management ev
 `{management, write-only}`. A change to `{management}` drops a condition, so no event is lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, TypeAlias
 

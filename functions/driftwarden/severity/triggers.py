@@ -1,7 +1,5 @@
 """The changes that severity rules match. Each trigger describes the unsafe direction of a change."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable

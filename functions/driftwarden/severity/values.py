@@ -1,7 +1,5 @@
 """Interpret property values for the severity rules."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from ipaddress import IPv4Network, IPv6Network

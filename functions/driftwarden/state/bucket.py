@@ -4,8 +4,6 @@ Every call sets `ExpectedBucketOwner`, so a bucket that another account created 
 rejected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -1,13 +1,11 @@
 """Storage of acceptances, ignore rules, locks and unconfirmed reverts, which scanners cannot write."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
-from typing import Final, TypeVar
+from typing import Final
 
 from driftwarden.aws.clients import Clients
 from driftwarden.core.errors import ConfigurationError, StateBucketError, StateConflict, StateError
@@ -39,8 +37,6 @@ from driftwarden.state.unconfirmed import UnconfirmedDocument, save_unconfirmed
 
 _INVALID_FILE: Final = "The rule file is invalid."
 _MAX_RULE_VERSIONS: Final = 100
-
-M = TypeVar("M", bound=VersionedModel)
 
 
 class ControlStore:
@@ -279,7 +275,7 @@ class ControlStore:
         """Record unconfirmed reverts. Raises like `save_unconfirmed`."""
         save_unconfirmed(self.bucket, self._keys.build_unconfirmed_key(ref), added)
 
-    def _load(self, key: str, empty: M) -> M:
+    def _load[M: VersionedModel](self, key: str, empty: M) -> M:
         """Return the stored object, or `empty`. Raises StateError if it is unreadable or invalid."""
         stored = self.bucket.get(key)
         if not stored:

@@ -1,7 +1,5 @@
 """Translation of S3 errors on the state bucket into actionable messages."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Object key layout of the state bucket and the control bucket."""
 
-from __future__ import annotations
-
 from driftwarden.core.stacks import SourceKind, StackRef
 
 DEFAULT_PREFIX = "cdkd"

@@ -1,9 +1,6 @@
 """Selection of a source's stacks by name, pattern or construct path."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from driftwarden.core.concurrency import map_concurrently
 from driftwarden.core.construct_paths import has_default_name
@@ -11,9 +8,6 @@ from driftwarden.core.stack_query import StackQuery
 from driftwarden.core.stacks import StackId, StackRef
 
 _MAX_CONCURRENT_SEARCHES = 8
-
-S = TypeVar("S", StackRef, StackId)
-T = TypeVar("T")
 
 
 def select_stacks(
@@ -33,7 +27,9 @@ def select_stacks(
     return tuple(dict.fromkeys(selected))
 
 
-def search_stacks(stacks: Sequence[S], path: str, search: Callable[[S], T]) -> dict[S, T]:
+def search_stacks[S: (StackRef, StackId), T](
+    stacks: Sequence[S], path: str, search: Callable[[S], T]
+) -> dict[S, T]:
     """Search stacks for a construct path, and return the results that are not empty or False.
 
     Each stack costs a request, so those that the CDK would name after `path` are tried first.

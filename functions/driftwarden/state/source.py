@@ -1,7 +1,5 @@
 """The interface through which scans and remediation access the stacks of cdkd or CloudFormation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial

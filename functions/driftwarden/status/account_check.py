@@ -1,7 +1,5 @@
 """Compares the stacks that exist in the caller's account with those that have scan results."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 

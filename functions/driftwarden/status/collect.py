@@ -4,8 +4,6 @@ Every scan, full or partial, updates the stack's finding history. A fleet's stor
 history, and the ETags in a listing show which rows are still current.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable

@@ -1,7 +1,5 @@
 """Prepares a fleet report for people. The status page and the `status` command lay out the results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

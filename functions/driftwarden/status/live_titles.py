@@ -1,7 +1,5 @@
 """Gives the events of a live edit the title that `status` shows. The log's own titles have no values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

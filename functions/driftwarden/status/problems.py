@@ -1,7 +1,5 @@
 """Groups the failed and incomplete scans of a fleet report by cause, for `status` and its page."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

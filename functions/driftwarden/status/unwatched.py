@@ -1,7 +1,5 @@
 """Finds the state buckets and the accounts that no scan covers."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Optimistic locking for objects in the reports bucket, using S3 conditional requests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

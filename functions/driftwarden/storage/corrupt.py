@@ -1,7 +1,5 @@
 """Keeps a copy of a corrupt object before it is replaced."""
 
-from __future__ import annotations
-
 import hashlib
 
 from driftwarden.core.errors import PublishError

@@ -4,8 +4,6 @@ Two scans of a stack can overlap, and the earlier scan can be the last to write.
 an HTML comment that says when its scan started.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Final

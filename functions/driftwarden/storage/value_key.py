@@ -1,7 +1,5 @@
 """Loads the deployment's `ValueKey`. The first scan or plan that needs the key creates it."""
 
-from __future__ import annotations
-
 import logging
 import secrets
 from typing import Final

@@ -1,7 +1,5 @@
 """Finds who created an unmanaged resource, and who gave it a critical value."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Selects the CloudTrail records that create a resource."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

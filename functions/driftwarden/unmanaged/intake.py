@@ -1,7 +1,5 @@
 """Decides which of the created and retained resources join a watchlist, and which ones a stack has taken."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final

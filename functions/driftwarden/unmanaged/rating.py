@@ -5,8 +5,6 @@ are findings. A resource without one has a single finding, which says that it ex
 that finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias

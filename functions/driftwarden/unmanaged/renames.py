@@ -5,8 +5,6 @@ each scan would therefore never be reported. A user's id stays the same (IAM Use
 identifiers").
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The stored list of the unmanaged resources in one account and region."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable

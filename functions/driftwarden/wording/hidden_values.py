@@ -1,7 +1,5 @@
 """Explains `(hidden 1)`. Each page and each command's output that has such a value says this once."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

@@ -6,8 +6,6 @@ escapes them. Unicode Technical Standard #39 describes the attack.
 
 # ruff: noqa: RUF001 - the table consists of ambiguous characters.
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterator

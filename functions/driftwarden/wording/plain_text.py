@@ -1,7 +1,5 @@
 """Decides which names and values a subject may quote. Whoever edits a resource chooses them."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

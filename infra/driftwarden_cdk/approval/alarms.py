@@ -1,7 +1,5 @@
 """CloudWatch alarms for failures of the approval gate."""
 
-from __future__ import annotations
-
 from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_stepfunctions as sfn
 from constructs import Construct

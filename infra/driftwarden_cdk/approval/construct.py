@@ -1,7 +1,5 @@
 """The approval gate: state machines, Lambda functions, roles, and requester and approver policies."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 

@@ -6,8 +6,6 @@ requests return within seconds, executions can be found by plan id, and user inp
 workflow state. `decide` records decisions and `remind` sends a reminder.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The roles through which the planner and the executor reach the stacks of fleets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from aws_cdk import aws_iam as iam

@@ -1,7 +1,5 @@
 """The access of the planner and the executor to the stacks that allow reverts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """Passes the settings of the revertible stacks and fleets to the planner and the executor."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """The role that writes to watched resources, separate from the executor's execution role."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from aws_cdk import aws_iam as iam

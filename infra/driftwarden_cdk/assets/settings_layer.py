@@ -3,8 +3,6 @@
 A layer needs no read permission and is updated together with the function.
 """
 
-from __future__ import annotations
-
 import json
 import tempfile
 from pathlib import Path

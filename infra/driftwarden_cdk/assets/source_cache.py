@@ -1,7 +1,5 @@
 """Keep the compiled bundle of the functions' code between syntheses, because compiling takes seconds."""
 
-from __future__ import annotations
-
 import hashlib
 from functools import cache
 from pathlib import Path

@@ -3,8 +3,6 @@
 This shortens cold starts: there is less to download and less to parse when a client is created.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import shutil

@@ -3,8 +3,6 @@
 Source: EventBridge Scheduler User Guide, "Schedule types".
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, time, timedelta
 from functools import cache

@@ -1,7 +1,5 @@
 """The `[defaults]` table."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field, field_validator, model_validator

@@ -1,7 +1,5 @@
 """Validated string types of the configuration file."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import AfterValidator

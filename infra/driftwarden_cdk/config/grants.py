@@ -1,7 +1,5 @@
 """Settings that extend what the reader role of a stack or fleet may read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from pydantic import BaseModel, field_validator

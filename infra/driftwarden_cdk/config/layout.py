@@ -1,7 +1,5 @@
 """The CloudFormation stacks that a configuration produces."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable
 from dataclasses import dataclass

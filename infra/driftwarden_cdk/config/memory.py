@@ -4,8 +4,6 @@ Lambda assigns CPU time in proportion to memory, and charges for memory. A scann
 more memory would only raise its price. The gate's functions and the steps over a whole fleet mostly compute.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Checks for configurations that are valid but unlikely to be intended."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

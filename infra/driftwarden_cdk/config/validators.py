@@ -1,7 +1,5 @@
 """Pydantic validators for settings that a regular expression cannot check."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from typing import Final

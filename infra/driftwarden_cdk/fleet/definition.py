@@ -1,7 +1,5 @@
 """Amazon States Language definition of a fleet run: discover stacks, scan them, summarize."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The two state machines of a fleet: one for its schedule, and one for people."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import aws_cdk as cdk

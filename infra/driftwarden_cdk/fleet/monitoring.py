@@ -1,7 +1,5 @@
 """Alarms and the dashboard of the fleets."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """Fleet infrastructure: a shared scanner and coordinator, and the state machines of each fleet."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import cast

@@ -1,7 +1,5 @@
 """IAM statements for the approval gate's functions and users."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """IAM statements for comparing function code and definitions with their assets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """IAM statements for reading CloudFormation stacks and for using the control bucket."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

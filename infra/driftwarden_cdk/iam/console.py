@@ -1,7 +1,5 @@
 """What people need to start and follow a state machine in the Step Functions console."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

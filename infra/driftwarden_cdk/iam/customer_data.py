@@ -1,7 +1,5 @@
 """Read actions that return a customer's data or credentials instead of configuration."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _DENIED: Final = {

@@ -1,7 +1,5 @@
 """Policies for roles that read all stacks of an account."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Helpers that suppress cdk-nag findings with a justification."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

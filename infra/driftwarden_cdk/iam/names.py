@@ -1,7 +1,5 @@
 """Match the physical names that CloudFormation generates."""
 
-from __future__ import annotations
-
 from typing import Final
 
 KEPT_CHARS: Final = 24

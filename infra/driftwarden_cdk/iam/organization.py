@@ -1,7 +1,5 @@
 """IAM statements for assuming the roles of member accounts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Service principals and KMS statements with confused-deputy conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """IAM statements for reading live resources and the secrets that they reference."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """Values of the `aws:RequestedRegion` condition key."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

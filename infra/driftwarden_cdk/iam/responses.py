@@ -1,7 +1,5 @@
 """IAM statements that the responder policy and the function of the `respond` state machine share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Self

@@ -1,7 +1,5 @@
 """IAM statements that let the revert role update watched resources."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

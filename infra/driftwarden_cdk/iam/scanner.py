@@ -1,7 +1,5 @@
 """Least-privilege IAM statements for scanner roles, and the names and ARNs of what scanners use."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

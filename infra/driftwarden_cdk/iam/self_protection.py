@@ -1,7 +1,5 @@
 """Deny statements that stop reverts from modifying Driftwarden's own resources and administrative roles."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

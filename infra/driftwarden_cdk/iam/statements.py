@@ -1,7 +1,5 @@
 """Merge IAM statements and pack them into policies that fit IAM's size quotas."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Managed policies for the people who read findings and respond to alerts. None reads a live resource."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

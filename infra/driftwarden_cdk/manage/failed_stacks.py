@@ -4,8 +4,6 @@ A stack whose creation failed has no outputs, and we do not know that AWS keeps 
 shows whose it is.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -4,8 +4,6 @@ No API returns the limit on a function's memory. However, new accounts have "red
 quotas" (Lambda Developer Guide, "Lambda quotas"), and an API does return the concurrency.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

@@ -3,8 +3,6 @@
 The deployed configuration file is not stored anywhere, so its settings are read from the templates.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

@@ -3,8 +3,6 @@
 The first deployment would keep its scanners and its revert role, although the file may now turn reverts off.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import click

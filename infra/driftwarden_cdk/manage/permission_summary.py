@@ -1,7 +1,5 @@
 """Says in plain words what the roles of a deployment may do. `docs/explanation/security.md` has more."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

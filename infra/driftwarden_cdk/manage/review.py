@@ -1,7 +1,5 @@
 """Shows what `driftwarden deploy` will change, and asks once for all stacks."""
 
-from __future__ import annotations
-
 import shutil
 import textwrap
 from collections.abc import Sequence

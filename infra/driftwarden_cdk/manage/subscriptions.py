@@ -1,7 +1,5 @@
 """Refuses a deploy that would silently unsubscribe a webhook."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.core.errors import ConfigurationError

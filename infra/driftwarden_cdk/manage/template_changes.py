@@ -4,8 +4,6 @@
 permissions boundary, a weaker approval setting and a new subscriber, so the whole templates are compared.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 import re

@@ -5,8 +5,6 @@ team. A template that an earlier version deployed also has a subscription's URL 
 construct path.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The folder in which the CDK runs, and the cloud assembly that it writes."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Iterator

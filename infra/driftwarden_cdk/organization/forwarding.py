@@ -1,7 +1,5 @@
 """Template that forwards the change events of one account and region to the deployment's event bus."""
 
-from __future__ import annotations
-
 from typing import cast
 
 import aws_cdk as cdk

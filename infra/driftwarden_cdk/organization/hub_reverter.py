@@ -1,7 +1,5 @@
 """The revert role of the deployment's own account, for the fleets of an organization."""
 
-from __future__ import annotations
-
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from constructs import Construct

@@ -3,8 +3,6 @@
 The stack sets' templates are part of it, so it is one file. The hub account administers nothing.
 """
 
-from __future__ import annotations
-
 import json
 import textwrap
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Trust is one-way: member roles have no access to the hub account.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final, Literal, cast
 

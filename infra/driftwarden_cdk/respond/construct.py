@@ -3,8 +3,6 @@
 It has no alarm, because the person who starts an execution sees how it ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

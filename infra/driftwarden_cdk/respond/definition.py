@@ -4,8 +4,6 @@ The function gets only the execution's ARN, and reads the input from Step Functi
 because a repeat would refuse an acceptance that the first attempt has stored.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.deployment_outputs import RESPONSE_REFUSED

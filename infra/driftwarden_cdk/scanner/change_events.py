@@ -1,7 +1,5 @@
 """Infrastructure for scans triggered by CloudTrail write events."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The function that sends the daily digest, with its schedule and alarms."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from datetime import timedelta

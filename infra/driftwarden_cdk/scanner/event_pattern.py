@@ -1,7 +1,5 @@
 """The EventBridge pattern of change events."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from aws_cdk import aws_events as events

@@ -1,7 +1,5 @@
 """The scanner Lambda function of a watched stack."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """CloudWatch alarms and dashboard for the health of the scanners."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

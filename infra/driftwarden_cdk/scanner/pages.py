@@ -1,7 +1,5 @@
 """The function that writes the status page and the history page, with its schedule and alarm."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

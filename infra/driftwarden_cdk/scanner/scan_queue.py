@@ -1,7 +1,5 @@
 """The queue through which change events start a fleet's partial scans."""
 
-from __future__ import annotations
-
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_lambda as lambda_

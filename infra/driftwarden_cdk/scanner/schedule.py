@@ -1,7 +1,5 @@
 """EventBridge Scheduler schedules and roles."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Sequence
 from functools import partial

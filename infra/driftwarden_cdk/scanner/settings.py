@@ -1,7 +1,5 @@
 """Delivers the settings of listed stacks and fleets to the functions that scan them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

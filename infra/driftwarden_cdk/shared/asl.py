@@ -1,7 +1,5 @@
 """Builders for Amazon States Language fragments."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

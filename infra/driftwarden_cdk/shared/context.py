@@ -1,7 +1,5 @@
 """Settings and resources that the constructs of a deployment share."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """The deployment's dead-letter queue."""
 
-from __future__ import annotations
-
 import aws_cdk as cdk
 from aws_cdk import aws_kms as kms
 from aws_cdk import aws_sqs as sqs

@@ -1,7 +1,5 @@
 """Reusable Lambda function and log group constructs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import aws_cdk as cdk

@@ -1,7 +1,5 @@
 """One KMS key for everything the project stores or sends, apart from alarms."""
 
-from __future__ import annotations
-
 import aws_cdk as cdk
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_kms as kms

@@ -1,7 +1,5 @@
 """Stable logical ids for L2 constructs."""
 
-from __future__ import annotations
-
 import aws_cdk as cdk
 from constructs import Construct, IConstruct
 

@@ -1,7 +1,5 @@
 """Runs the quota checks in a team's own app, whose call of `synth` is not ours."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 

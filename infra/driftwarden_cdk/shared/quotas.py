@@ -1,7 +1,5 @@
 """Check synthesized templates against AWS quotas before a deploy."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The S3 buckets of a deployment."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final, Literal, TypeAlias
 

@@ -1,7 +1,5 @@
 """SNS topics for alerts, alarms, approvals, stack owners, pagers and chat channels."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable
 

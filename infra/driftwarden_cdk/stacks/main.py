@@ -1,7 +1,5 @@
 """The main CloudFormation stack of a deployment."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import aws_cdk as cdk

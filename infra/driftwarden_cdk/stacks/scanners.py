@@ -1,7 +1,5 @@
 """The scanners of a deployment, spread over CloudFormation stacks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import aws_cdk as cdk

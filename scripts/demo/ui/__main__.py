@@ -1,7 +1,5 @@
 """`make demo-ui`: open `driftwarden ui` on a local AWS emulator. The arguments are those of that command."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """The stacks, edits and responses that `make demo-ui` shows."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from concurrent.futures import ThreadPoolExecutor

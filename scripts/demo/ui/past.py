@@ -4,8 +4,6 @@ The emulator cannot move its own clock. So the scans that write the demo's histo
 emulator's resources. Nothing in the reports bucket is made up.
 """
 
-from __future__ import annotations
-
 import importlib
 import io
 import os

@@ -1,7 +1,5 @@
 """Describes the CloudTrail records of a tester's actions in the console, by their fields and types alone."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

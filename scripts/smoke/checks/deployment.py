@@ -1,7 +1,5 @@
 """Checks of the deployed functions, buckets and alarms."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Checks of CloudTrail's event history and of CloudFormation's stack events."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Checks of what SNS and EventBridge Scheduler deliver."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Opens the pages with hidden values, and responds from a stack's page, with only the policies for people."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from driftwarden.aws.clients import Clients

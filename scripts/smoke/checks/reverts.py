@@ -1,7 +1,5 @@
 """Requests and approves reverts as two roles, and checks what they wrote."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

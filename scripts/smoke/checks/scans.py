@@ -1,7 +1,5 @@
 """Checks of scan reports. Their evidence counts every problem, in one line for each resource type."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Checks of the reports bucket, which has a KMS key and Object Lock."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -3,8 +3,6 @@
 For example, Driftwarden reads `Value: yes` as `true`. If CloudFormation wrote `yes`, that would be drift.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Checks of Step Functions executions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any, Final

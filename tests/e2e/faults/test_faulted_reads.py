@@ -1,7 +1,5 @@
 """Network faults may make a resource `notCompared`, but never cause a wrong finding."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A revert or accept reports real connection faults, and a second run completes it."""
 
-from __future__ import annotations
-
 import zlib
 from typing import Any
 

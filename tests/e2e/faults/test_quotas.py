@@ -1,7 +1,5 @@
 """Concurrent scans share an account's quotas without failing reads."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

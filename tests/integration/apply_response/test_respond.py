@@ -1,7 +1,5 @@
 """The `respond` state machine does what an input from a stack's page says, and nothing without that page."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

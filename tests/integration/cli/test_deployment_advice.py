@@ -1,7 +1,5 @@
 """A deployment and a command give different advice, and neither names a source that is not in use."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A revert keeps the statements that `accept --ignore-file` has pinned in a rule."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

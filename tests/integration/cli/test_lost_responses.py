@@ -1,7 +1,5 @@
 """Inject a network fault at each write request of a revert or accept."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """`drift` on stacks that the deployment has not scanned."""
 
-from __future__ import annotations
-
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.shops import STACKS, Shops, new_fleet

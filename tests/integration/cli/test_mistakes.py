@@ -1,7 +1,5 @@
 """After a common mistake, a command names the cause and what to do."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every command resolves the name of a stack, and the id of a finding, in the same way."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests for values that one stack attaches to another stack's resources."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

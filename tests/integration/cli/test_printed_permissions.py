@@ -3,8 +3,6 @@
 The fixture `isolate_test` checks only those reads, but in every test.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The run of `driftwarden drift` that the README shows. `tests/e2e/test_demo.py` checks its alert."""
 
-from __future__ import annotations
-
 from tests.support.cloudformation.account import QUEUE, Account
 from tests.support.docs.guides import read_blocks
 from tests.support.docs.transcripts import OutputMatcher

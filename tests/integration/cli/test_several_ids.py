@@ -1,7 +1,5 @@
 """A command with several ids still works after one of them has ended or was accepted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Commands avoid reads that a scanner, or another stack's scan, has already made."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

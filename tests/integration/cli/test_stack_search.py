@@ -1,7 +1,5 @@
 """The CLI finds stacks in both sources, in several regions, and by construct path or finding id."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

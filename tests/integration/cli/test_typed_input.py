@@ -1,7 +1,5 @@
 """Commands take ids, names, severities and rule files as people type or paste them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

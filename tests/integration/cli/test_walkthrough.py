@@ -1,7 +1,5 @@
 """`drift --interactive` and `status --interactive`, on a pseudo-terminal."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

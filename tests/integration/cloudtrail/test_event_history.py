@@ -1,7 +1,5 @@
 """What a deployed scanner concludes from event history: authors, and the side effects of a deploy."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

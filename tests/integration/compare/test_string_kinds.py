@@ -5,8 +5,6 @@ them (about two minutes). It skips the edits for which the product has a rule, s
 rules.
 """
 
-from __future__ import annotations
-
 import os
 import random
 from collections.abc import Iterator

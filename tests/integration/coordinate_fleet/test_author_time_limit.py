@@ -1,7 +1,5 @@
 """The scans of a fleet share CloudTrail's pages, and postpone long lookups once the time for them is over."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Deployed scans of CloudFormation stacks: listed, in a fleet and after change events."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

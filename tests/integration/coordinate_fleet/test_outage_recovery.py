@@ -1,7 +1,5 @@
 """A fleet does not wait for each stack's daily scan to end an outage."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.memory.fixtures import memory_environment

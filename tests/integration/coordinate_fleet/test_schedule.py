@@ -1,7 +1,5 @@
 """Which stacks a scheduled run scans, in the in-memory account."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.memory.fixtures import memory_environment

@@ -1,7 +1,5 @@
 """Stored objects of other releases. See also `test_upgrades.py` in `findings` and `gate`."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

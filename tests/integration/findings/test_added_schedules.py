@@ -1,7 +1,5 @@
 """A scheduled scaling action that someone added is one finding. The capacity that it sets is not another."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A tool's edits are quiet, with or without a rule. Anyone else's edits of the same properties alert."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A release through CodeDeploy alerts once. A rule for the pipeline hides nobody else's code."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta

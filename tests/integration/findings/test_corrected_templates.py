@@ -1,7 +1,5 @@
 """What happens to an open finding when an upgrade resolves a template or rates an edit differently."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """A stack that is compared less than before alerts once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

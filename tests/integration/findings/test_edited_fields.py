@@ -1,7 +1,5 @@
 """A finding about an undeclared field of a list element, while deploys change the element's other fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A stack update explains a new `NoEcho` value only if CloudTrail does not show that someone else set it."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

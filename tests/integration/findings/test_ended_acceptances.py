@@ -1,7 +1,5 @@
 """An acceptance ends when the template's value returns, through the scanner handler and the CLI."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """The event log that scans write, and `driftwarden history`."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

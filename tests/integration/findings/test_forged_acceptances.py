@@ -1,7 +1,5 @@
 """Responders can write any acceptances and rules. Those can only hide findings, and that is announced."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

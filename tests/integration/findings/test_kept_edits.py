@@ -1,7 +1,5 @@
 """Several principals write one policy or list in turn. Each is remembered while their part is live."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

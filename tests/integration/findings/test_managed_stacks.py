@@ -1,7 +1,5 @@
 """Stacks that tools manage: routine changes are quiet, others alert, and no output offers a revert."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import Mock

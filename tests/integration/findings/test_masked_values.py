@@ -1,7 +1,5 @@
 """The keyed hash identifies a masked value, for alerts and for acceptances."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A nested stack that is updated without its parent is drift of the parent."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A finding stays open while its value is live, and an end that leaves the value live keeps its severity."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Alerts while other stacks are being deployed."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Stacks of the Serverless Framework, Zappa and Amplify."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """What passes for normal operation is named, but not in an alert or the plain output."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 from typing import Any

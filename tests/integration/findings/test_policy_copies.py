@@ -1,7 +1,5 @@
 """Each copy of a policy with several targets has its own findings and alerts."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Whoever hides a finding with the rule file is named."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

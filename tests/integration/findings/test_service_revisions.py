@@ -1,7 +1,5 @@
 """Which revisions of an ECS service are drift, if its stack leaves the releases to someone else."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """An ECS service whose template omits `DesiredCount`: a fall to zero alerts, and other scaling does not."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

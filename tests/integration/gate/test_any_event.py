@@ -1,7 +1,5 @@
 """Property tests: invalid events get a clear error, cause no writes and use bounded memory."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from contextlib import nullcontext

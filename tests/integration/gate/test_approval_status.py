@@ -1,7 +1,5 @@
 """The count of missing approvals, and decisions that name their run."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import Mock

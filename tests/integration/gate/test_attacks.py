@@ -1,7 +1,5 @@
 """Attacks by principals that can invoke the functions, start executions or write to the bucket."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from typing import Any

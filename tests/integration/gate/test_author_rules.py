@@ -1,7 +1,5 @@
 """Reverts of a path that an ignore rule leaves to a tool's role."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

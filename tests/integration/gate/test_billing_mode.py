@@ -1,7 +1,5 @@
 """A revert of a table's capacity, which also restores its undeclared billing mode."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

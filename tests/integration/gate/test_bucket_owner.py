@@ -1,7 +1,5 @@
 """A bucket changes hands between the approval of a revert and its write."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

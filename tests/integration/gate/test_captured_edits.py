@@ -1,7 +1,5 @@
 """The gate reverts edits that a deploy has captured."""
 
-from __future__ import annotations
-
 from tests.support.gate.actions import approve_and_execute, capture, get_tags
 from tests.support.gate.harness import GateHarness
 

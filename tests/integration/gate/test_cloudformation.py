@@ -1,7 +1,5 @@
 """Reverts of a CloudFormation stack through the gate. cdkd has a stack of the same name."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A revert through the gate also writes what an edit hid or left behind, and warns of coupled values."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

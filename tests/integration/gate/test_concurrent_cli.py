@@ -1,7 +1,5 @@
 """Interleavings and crashes of an approved revert and a CLI command on the same stack."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from itertools import count

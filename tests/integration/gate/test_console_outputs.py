@@ -1,7 +1,5 @@
 """What the recorder tells a person who has only the Step Functions console."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What requesters and approvers see when a revert would undo containment."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

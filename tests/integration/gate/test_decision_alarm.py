@@ -1,7 +1,5 @@
 """Only a caller's mistake is subtracted from the failed decisions that set off the alarm."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.errors import (

@@ -1,7 +1,5 @@
 """Requests by finding id on CloudFormation stacks, with the grants of the default revert role."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

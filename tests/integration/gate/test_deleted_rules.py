@@ -1,7 +1,5 @@
 """A separately declared security group rule that was deleted is put back by its id, or with its edit."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any

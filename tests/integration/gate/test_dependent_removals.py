@@ -1,7 +1,5 @@
 """A removal runs only after the put-back that it depends on has succeeded, through the gate and the CLI."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A revert of a listener checks the targets of each group to which it would move traffic."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cli.runner import invoke_cli_without_capsys

@@ -1,7 +1,5 @@
 """The events that the approval gate logs, as `history` and `status` show them."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime

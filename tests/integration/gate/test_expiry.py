@@ -1,7 +1,5 @@
 """A request expires when its findings end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

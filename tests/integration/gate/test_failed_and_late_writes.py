@@ -1,7 +1,5 @@
 """What a revert sends, and is credited with, if a write fails or something happens while it runs."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Tests that retries, crashes and service failures never cause an extra write."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """A plan refuses the items that fail without an item that it leaves out, and the others are still sent."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of discovered stacks, in several accounts that each have a stack `Shop`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A scanner can write any snapshot, but cannot choose what an approved revert writes."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The planner and the executor are two processes, and Python orders a set differently in each."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """A security group rule whose declaration has a hidden value is recognized by its id."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A hidden value goes from the alert through the gate, and viewers learn nothing about it."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from typing import Any

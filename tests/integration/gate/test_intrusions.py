@@ -1,7 +1,5 @@
 """One request and one approval undo an intrusion, whatever else happens to the role meanwhile."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

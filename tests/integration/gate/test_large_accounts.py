@@ -1,7 +1,5 @@
 """What a revert requests and checks beside many other stacks, and for many resources."""
 
-from __future__ import annotations
-
 import json
 import re
 import threading

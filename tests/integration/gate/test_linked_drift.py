@@ -1,7 +1,5 @@
 """A write that reopens access or restarts something needs a new approval after a linked resource drifts."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

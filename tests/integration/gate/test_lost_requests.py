@@ -1,7 +1,5 @@
 """Tests that drop each request, or its response, during a decision and its execution."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The gate overwrites only the masked values of the approved plan, and shows only its summary."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for scanning and reverting the nested stacks of a watched stack."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """A revert undoes the edit that was asked for, and leaves what someone else has set or accepted."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

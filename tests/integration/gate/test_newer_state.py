@@ -1,7 +1,5 @@
 """The approval gate with states that a newer cdkd wrote."""
 
-from __future__ import annotations
-
 import json
 
 from tests.support.gate.actions import approve_and_execute

@@ -1,7 +1,5 @@
 """A write that another resource blocks is refused in the plan, unless the plan reverts that resource too."""
 
-from __future__ import annotations
-
 import boto3
 import pytest
 

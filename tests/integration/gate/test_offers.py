@@ -1,7 +1,5 @@
 """An offered revert gets a plan, or a refusal whose advice works as printed."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import asdict

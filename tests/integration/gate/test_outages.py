@@ -1,7 +1,5 @@
 """A stopped ECS service and a closed port, from the alert to the revert that it offers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Two stacks that declare an inline policy of the same name on one role."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

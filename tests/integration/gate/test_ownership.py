@@ -1,7 +1,5 @@
 """Removals through the gate when another stack may declare the addition."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

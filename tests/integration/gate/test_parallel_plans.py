@@ -1,7 +1,5 @@
 """What happens on a resource between the approval of a plan and its execution."""
 
-from __future__ import annotations
-
 import json
 
 import boto3

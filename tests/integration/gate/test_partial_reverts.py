@@ -1,7 +1,5 @@
 """A revert of a queue's timeout and tag, in which AWS denies the write of the tag."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

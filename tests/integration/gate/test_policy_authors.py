@@ -1,7 +1,5 @@
 """Which edited statements of a policy a revert undoes, and which it spares."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 

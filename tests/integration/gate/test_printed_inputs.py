@@ -1,7 +1,5 @@
 """Pastes the JSON inputs from the gate's emails and errors, and checks that they have the promised effect."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

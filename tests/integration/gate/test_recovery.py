@@ -1,7 +1,5 @@
 """Tests that undelivered, cancelled, waiting and interrupted runs recover or are reported."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

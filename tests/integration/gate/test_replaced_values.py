@@ -1,7 +1,5 @@
 """A stack's revert undoes both halves of a replacement or neither, unless the new value is dangerous."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """Each request has a stored page with its real values and the inputs to decide, and later its outcome."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

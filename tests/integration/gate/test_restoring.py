@@ -1,7 +1,5 @@
 """The gate puts back deleted attachments and earlier values."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which security group rules a revert puts back, by who removed them and when CloudTrail shows that."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 

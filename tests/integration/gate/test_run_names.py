@@ -1,7 +1,5 @@
 """What an operator who has only the Step Functions console sees and types."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests that the handlers accept the sample inputs in `events/`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests that the executor writes each resource in its own scoped role session."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

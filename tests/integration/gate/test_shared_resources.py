@@ -1,7 +1,5 @@
 """Tests for the warning that reverting a shared resource causes drift in another stack."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A request that reaches no approver still opens, warns its requester and raises the alarm."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import boto3

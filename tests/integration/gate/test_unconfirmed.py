@@ -1,7 +1,5 @@
 """A revert that AWS accepts but does not show yet, and the scans that settle it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

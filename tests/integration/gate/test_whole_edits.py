@@ -1,7 +1,5 @@
 """The command in an alert undoes the whole edit, or warns of the half that stays."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that invoke the gate's handlers in state machine order."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Fixtures that synthesize the CDK app once per test session."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

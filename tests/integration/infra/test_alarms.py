@@ -1,7 +1,5 @@
 """Counts alerts and alarm emails together, by evaluating the synthesized alarms while the handlers run."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Lambda bundles are complete, reproducible and built for the target architecture."""
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Deployments and versions share one cache, and a failed download says what to do."""
 
-from __future__ import annotations
-
 import os
 import time
 

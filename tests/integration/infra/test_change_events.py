@@ -1,7 +1,5 @@
 """Rules, queue, function and permissions of the change event pipeline."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What `deploy` and `synth` refuse before they read the account."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """Configuration file validation and error messages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Schedule expression validation and interval computation."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

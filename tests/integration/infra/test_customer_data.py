@@ -1,7 +1,5 @@
 """Expand the default role's wildcards with the list of all IAM actions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from fnmatch import translate

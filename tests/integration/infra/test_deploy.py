@@ -1,7 +1,5 @@
 """What `driftwarden deploy` asks, and which CDK commands it then runs."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

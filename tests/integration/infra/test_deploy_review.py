@@ -1,7 +1,5 @@
 """What `driftwarden deploy` shows before it asks. The templates are those of the real app."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """The digest function in the synthesized templates."""
 
-from __future__ import annotations
-
 import json
 import re
 

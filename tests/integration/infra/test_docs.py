@@ -1,7 +1,5 @@
 """The documentation matches the state machines, the roles and the tests that it names."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The documentation's examples are valid."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import tomllib

@@ -1,7 +1,5 @@
 """The templates pass cdk-nag's AwsSolutions pack and cfn-lint."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """What `driftwarden deploy` and `driftwarden destroy` do besides running the CDK."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Trust policies, permissions and quotas of the member account template."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The memory of the functions, by what is watched and by the account's Lambda quotas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

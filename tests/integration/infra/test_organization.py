@@ -1,7 +1,5 @@
 """Fleets of an organization: the management account's template, role assumption and quotas."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

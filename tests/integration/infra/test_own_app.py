@@ -1,7 +1,5 @@
 """`add_driftwarden` in a team's own CDK app."""
 
-from __future__ import annotations
-
 import json
 import re
 

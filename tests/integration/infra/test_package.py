@@ -1,7 +1,5 @@
 """The wheel has all that a deployment needs, under two top-level names of our own."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The page function in the synthesized templates."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Scanner roles have least privilege."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

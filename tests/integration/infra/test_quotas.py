@@ -1,7 +1,5 @@
 """Stable assignment of scanners to CloudFormation stacks, and quota checks."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable

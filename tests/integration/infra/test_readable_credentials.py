@@ -6,8 +6,6 @@ read the action's API reference. If no reader needs the action, add it to `DATA_
 `reviewed_reads.toml`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """The release notes and the workflows agree with the package."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 

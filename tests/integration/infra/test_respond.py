@@ -1,7 +1,5 @@
 """The `respond` state machine: its steps, its function's role, and who may use it or read hidden values."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What we give the CDK arrives in the templates, and each state machine there is valid."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

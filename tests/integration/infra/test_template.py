@@ -1,7 +1,5 @@
 """Resources and production settings of the synthesized templates."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable

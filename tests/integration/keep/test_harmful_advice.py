@@ -1,7 +1,5 @@
 """No output advises a template change that does harm, such as replacing a database with an empty database."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`driftwarden keep`, with live values that each test supplies in the form of the readers."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """One edit, from its alert to an approved revert, through the scanner and the gate's four handlers."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

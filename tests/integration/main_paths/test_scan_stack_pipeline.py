@@ -1,7 +1,5 @@
 """The scanner from state file to alert, without stubs."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import ANY

@@ -1,7 +1,5 @@
 """The gate refuses what can never pass the two-person check, without waiting for CloudTrail."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

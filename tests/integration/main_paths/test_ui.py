@@ -1,7 +1,5 @@
 """A person responds to an edit in the UI."""
 
-from __future__ import annotations
-
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_aws import CALLER
 from tests.support.ui.browser import Browser

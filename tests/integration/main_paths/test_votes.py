@@ -1,7 +1,5 @@
 """Tests for deployments that require several approvals."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """What on-call reads about a policy, an author and a new rule, through a fleet's handlers."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """End reasons, suppression, repeats, the ignore file and corrupt objects, through the handlers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from itertools import islice

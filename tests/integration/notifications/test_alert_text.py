@@ -1,7 +1,5 @@
 """What an alert is about decides its kind, severity, subject and text, through the scanner handler."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

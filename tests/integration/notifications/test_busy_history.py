@@ -1,7 +1,5 @@
 """What people are told about a region whose event history exceeds the budget."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The changed fields of a finding, from the scanner to the email, the digest and the plan."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

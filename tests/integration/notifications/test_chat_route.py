@@ -1,7 +1,5 @@
 """Chat is recorded by revision, like the other routes."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

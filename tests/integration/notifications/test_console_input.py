@@ -1,7 +1,5 @@
 """The email's input for the Step Functions console reverts the edit in the subject, and nothing else."""
 
-from __future__ import annotations
-
 import json
 import re
 

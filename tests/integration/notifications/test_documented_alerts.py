@@ -1,7 +1,5 @@
 """The exceptions to the alert rule that `docs/explanation/alerts.md` names."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cli.runner import invoke_cli_without_capsys

@@ -1,7 +1,5 @@
 """A region with more stacks than a run can scan alerts, and the alert's advice ends that."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A fleet's alerts about lost watch, deleted stacks and tags, and the routes that alerts take."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """How the summary reuses and replaces the rows of its previous report."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

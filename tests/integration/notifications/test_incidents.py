@@ -1,7 +1,5 @@
 """The incidents that a paging service opens and closes for the messages on the urgent topic."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """An alert does not advise a template change that replaces the resource."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

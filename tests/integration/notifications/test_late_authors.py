@@ -1,7 +1,5 @@
 """CloudTrail shows the author of a critical edit only after its alert."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

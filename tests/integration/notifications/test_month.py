@@ -1,7 +1,5 @@
 """Thirty days of an ordinary estate and of a product team's account, through the real handlers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container, Iterable
 from datetime import UTC, datetime

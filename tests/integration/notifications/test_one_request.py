@@ -1,7 +1,5 @@
 """What one request changed on one resource is one edit in the alert, the event log and the digest."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """An alert links the page of the stack in its subject, or the report if that page is not stored."""
 
-from __future__ import annotations
-
 import json
 from urllib.parse import unquote
 

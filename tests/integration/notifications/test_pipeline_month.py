@@ -3,8 +3,6 @@
 A month takes minutes, so CI plays only `SAMPLE_DAYS`. Run it with `-s` to see the messages.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

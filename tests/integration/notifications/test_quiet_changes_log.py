@@ -1,7 +1,5 @@
 """The log of a delivery says why a change did not alert."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """What an alert says if automation repeats an edit that an approved revert had undone."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Final

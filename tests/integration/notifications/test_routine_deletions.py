@@ -1,7 +1,5 @@
 """The rule file sends a pipeline's deletions of a stack to the digest, and nobody else's."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

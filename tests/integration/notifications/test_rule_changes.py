@@ -1,7 +1,5 @@
 """A changed rule file is announced once, however many stacks use it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """An alert that shortens its text still shows what was edited."""
 
-from __future__ import annotations
-
 from tests.support.memory.shops import Shops, new_fleet
 from tests.support.memory.tool_estate import build_security_group
 

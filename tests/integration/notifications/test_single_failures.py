@@ -1,7 +1,5 @@
 """A critical edit is delivered as critical, whichever request fails, even if it is undone at once."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.memory.delivery_check import DeliveryCheck, Fault

@@ -1,7 +1,5 @@
 """A fleet's run can take 45 minutes. Only a new critical edit is sent before the run ends."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The recipe in `docs/guides/tickets.md` opens and closes issues from the scanner's real events."""
 
-from __future__ import annotations
-
 import io
 import json
 from datetime import timedelta

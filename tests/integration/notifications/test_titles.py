@@ -1,7 +1,5 @@
 """Titles, dates and authors stay true across scans, and agree between outputs."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

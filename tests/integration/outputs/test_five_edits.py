@@ -14,8 +14,6 @@ in a policy's condition, and a subscription.
 After a change of wording, run this test with `UPDATE_EXPECTED=1`, and review the diff of the files.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import os

@@ -1,7 +1,5 @@
 """The JSON report in the reference is what a scanner stores, with fields left out."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """`driftwarden status` over the reports of real scans: the browsable copy and destroyed stacks."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

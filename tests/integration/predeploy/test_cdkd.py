@@ -1,7 +1,5 @@
 """The pre-deploy check of cdkd stacks, and how a finding ends when a deploy undoes the edit."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

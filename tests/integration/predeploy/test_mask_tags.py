@@ -1,7 +1,5 @@
 """In `predeploy`, equal masked values have equal tags, and different ones have different tags."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`predeploy` warns if a deploy can reset what normal operation has changed."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cases in `tests/cases/change_events`: which CloudTrail records make a fleet scan a stack, and when."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta

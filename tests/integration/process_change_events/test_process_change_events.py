@@ -1,7 +1,5 @@
 """Tests for the function that turns change events into scans."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

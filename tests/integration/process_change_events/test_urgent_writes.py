@@ -1,7 +1,5 @@
 """A person's change of a rule or a policy is scanned when other change events wait."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

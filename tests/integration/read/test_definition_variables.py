@@ -1,7 +1,5 @@
 """State machines whose definition has a variable without quotes, in place of a number or a boolean."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

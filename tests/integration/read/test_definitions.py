@@ -1,7 +1,5 @@
 """What templates define indirectly: OpenAPI definitions, definitions in S3 and a deployment's stage."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from copy import deepcopy

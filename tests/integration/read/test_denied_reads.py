@@ -1,7 +1,5 @@
 """A denied secondary call hides only the properties that it returns."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

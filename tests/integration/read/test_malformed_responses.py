@@ -4,8 +4,6 @@ Responses come from the shared recordings if present, otherwise from the bundled
 under test goes through botocore's parsers.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Launch template data, pipe parameters and a recorder's status, which Cloud Control does not return."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Accepting drift writes exactly the changed values to the state, and no secrets."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Each tag and rule is reverted and accepted alone, and acceptances survive other releases."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Edits that noise rules used to hide can be reverted and accepted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

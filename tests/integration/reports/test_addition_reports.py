@@ -1,7 +1,5 @@
 """An addition in event-triggered scans, alerts, the history and every output format."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The commands in alerts, reports and `explain` have the effect that they promise."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Property edits are scanned here. Additions refer to the cases that `test_children.py` runs on the emulator.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

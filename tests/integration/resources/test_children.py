@@ -1,7 +1,5 @@
 """Every kind of child: quiet when untouched or declared, reported when added, and removed on request."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.remediation.model.status import RevertStatus

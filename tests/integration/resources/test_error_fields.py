@@ -3,8 +3,6 @@
 The fields come from botocore's models, so a new one fails this test until someone has read its reference.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from fnmatch import fnmatchcase

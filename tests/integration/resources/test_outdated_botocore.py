@@ -1,7 +1,5 @@
 """A property that the installed botocore does not know is not compared."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

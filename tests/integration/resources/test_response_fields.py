@@ -4,8 +4,6 @@ A field that a new botocore brings fails this test until someone has watched it,
 `unreported_fields.toml`. See "Account for a response field" in `docs/contributing/extending.md`.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A request cannot change a deployed setting, or reach a stack that the function does not watch."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

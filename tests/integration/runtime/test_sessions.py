@@ -1,7 +1,5 @@
 """The role sessions of cross-account scans."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

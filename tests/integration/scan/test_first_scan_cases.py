@@ -1,7 +1,5 @@
 """The cases in `tests/cases/first_scan`: what `drift` makes of AWS's responses, without a snapshot."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import pytest

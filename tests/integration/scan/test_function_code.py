@@ -1,7 +1,5 @@
 """Function code is compared with the template's asset or inline text."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """The tags that an EC2 instance gets from its launch template."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

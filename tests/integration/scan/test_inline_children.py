@@ -1,7 +1,5 @@
 """Additions that a property of their parent also contains."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

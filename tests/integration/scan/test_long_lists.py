@@ -1,7 +1,5 @@
 """The work for a long list grows with its length, and its length hides no edit."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

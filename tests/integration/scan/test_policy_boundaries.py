@@ -1,7 +1,5 @@
 """A managed policy that roles and users have as their permissions boundary."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

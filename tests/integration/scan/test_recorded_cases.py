@@ -3,8 +3,6 @@
 The recordings are not part of the repository. These tests are skipped if they are missing.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Both sources find the same edits of undeclared fields, and are equally quiet about the same reads."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from copy import copy

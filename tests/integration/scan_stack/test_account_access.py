@@ -1,7 +1,5 @@
 """Alerts for an account whose scan role cannot be assumed."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

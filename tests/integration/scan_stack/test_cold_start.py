@@ -1,7 +1,5 @@
 """The modules that the scanner imports on a cold start."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Interleaves a second scan of the same stack at each AWS request of the first."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from itertools import count

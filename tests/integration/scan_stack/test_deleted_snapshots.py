@@ -1,7 +1,5 @@
 """The deletion of a stack's snapshot and its backup is announced once. A denied read is not a deletion."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Denies each prefix of both buckets, and then the key. Either every edit alerts, or a problem does."""
 
-from __future__ import annotations
-
 import re
 from itertools import product
 from typing import Final

@@ -1,7 +1,5 @@
 """Parsing of scan events, including the samples in `events/`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

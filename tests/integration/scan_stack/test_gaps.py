@@ -1,7 +1,5 @@
 """What cannot be compared is named. It is an incident only if the user can clear it."""
 
-from __future__ import annotations
-
 import json
 import textwrap
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Alerts that nobody can receive, and the heartbeat."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from email.message import Message
 from http.client import InvalidURL

@@ -1,7 +1,5 @@
 """A scanner whose role `resource_types` has narrowed says which type to add."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.memory.fixtures import memory_environment

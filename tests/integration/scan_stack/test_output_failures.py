@@ -1,7 +1,5 @@
 """Nothing about one value, and no failure of one output, stops an alert."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pkgutil import resolve_name

@@ -1,7 +1,5 @@
 """A snapshot that scans cannot use is one problem of the account."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

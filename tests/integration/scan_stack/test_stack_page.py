@@ -1,7 +1,5 @@
 """The page that a scan writes for its stack: what it shows and offers, and when it is replaced."""
 
-from __future__ import annotations
-
 import io
 import json
 from contextlib import suppress

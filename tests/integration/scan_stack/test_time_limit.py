@@ -1,7 +1,5 @@
 """Scans that cannot read every resource before the Lambda timeout."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from unittest.mock import Mock

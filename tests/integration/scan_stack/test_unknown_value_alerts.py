@@ -1,7 +1,5 @@
 """The scanner's alerts about a value that the template does not determine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A read that the default role lacks on purpose is announced once. Any other denial is an incomplete scan."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

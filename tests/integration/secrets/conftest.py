@@ -1,7 +1,5 @@
 """Fixtures that capture every output and search it for canaries."""
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Each canary is absent from all outputs with masking, and present in at least one without it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 

@@ -1,7 +1,5 @@
 """A changed field shows no secret as its value, its key or its element's name, and is still a change."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

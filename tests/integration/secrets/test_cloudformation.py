@@ -1,7 +1,5 @@
 """The planted canaries stay out of every output when CloudFormation deploys the stack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import pytest

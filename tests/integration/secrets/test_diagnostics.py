@@ -1,7 +1,5 @@
 """`drift --format diagnostics` says what failed and what differs, and has no text that a user chose."""
 
-from __future__ import annotations
-
 import json
 import logging
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Property-based test that the CLI and scanner leak no secret from randomly shaped resources."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Mapping
 from typing import Any

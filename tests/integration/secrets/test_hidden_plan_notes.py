@@ -1,7 +1,5 @@
 """`revert show` and the plan's page in the UI say once why a value is hidden, and who can read it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

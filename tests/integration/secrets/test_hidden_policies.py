@@ -1,7 +1,5 @@
 """Another stack attaches a policy that contains a NoEcho value."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Hidden values can be read, accepted and published on purpose, and an upgrade does not alert them again."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

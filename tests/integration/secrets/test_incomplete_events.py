@@ -1,7 +1,5 @@
 """After an unfinished update, a text is masked unless the stack's events show that it is no new secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cloudformation.fake import History

@@ -3,8 +3,6 @@
 The names of the variables and the values do not look like credentials, so only their history identifies them.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """After an unfinished update, a secret stays masked in a nested stack whose own parameter lacks `NoEcho`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Untrusted names and values cannot inject lines, colours, links or markup into any output."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """A deployed scanner pays a pin's slow hash only once, and its memory of that gives a viewer nothing."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """A plan's heading, subject and list of other drift quote titles, which can contain a live value."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """No output of the CLI, scanner or approval gate contains a planted canary."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Callable, Mapping

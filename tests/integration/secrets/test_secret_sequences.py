@@ -3,8 +3,6 @@
 Set SECRET_EXAMPLES for a longer run.
 """
 
-from __future__ import annotations
-
 import io
 import os
 from collections import Counter

@@ -1,7 +1,5 @@
 """No page of the UI has a secret, or markup or a link that an intruder wrote."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

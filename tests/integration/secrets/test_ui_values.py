@@ -1,7 +1,5 @@
 """Who sees hidden values on the pages, and what the others are told. Threads stay on, as in the product."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

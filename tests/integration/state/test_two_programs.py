@@ -1,7 +1,5 @@
 """Two programs on one stack, interleaved at every AWS request."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Any, TypeAlias

@@ -1,7 +1,5 @@
 """A month of ordinary deploys creates no resource that counts as being in no stack."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.memory.fixtures import memory_environment  # noqa: F401

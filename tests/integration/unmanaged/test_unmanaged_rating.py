@@ -1,7 +1,5 @@
 """The readers need only the id of an unmanaged resource, and only a dangerous one is critical."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """A fleet reports the resources that belong to no stack, and alerts only on the critical ones."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections import Counter

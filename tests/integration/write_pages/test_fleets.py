@@ -1,7 +1,5 @@
 """The status page of a deployment with a fleet, and the rows that `load_status` reuses."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """An auditor who has only the bucket reads the two CSV files of a finished month."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """The form of the cases in `tests/cases/comparison`."""
 
-from __future__ import annotations
-
 from typing import Any, Final, Literal
 
 from tests.support.cases.loading import Case

@@ -1,9 +1,7 @@
 """Load the cases in `tests/cases`, and run a test for each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 
 import pytest
 import yaml
@@ -32,10 +30,9 @@ class Case(BaseModel):
     source: str = ""
 
 
-CaseT = TypeVar("CaseT", bound=Case)
-
-
-def for_each_case(kind: type[CaseT], where: Callable[[CaseT], bool] = lambda _: True) -> pytest.MarkDecorator:
+def for_each_case[CaseT: Case](
+    kind: type[CaseT], where: Callable[[CaseT], bool] = lambda _: True
+) -> pytest.MarkDecorator:
     """Run a test with each selected case of the kind's folder as its `case`. Selecting none is an error."""
     cases = []
     for file in sorted((ROOT / "tests" / "cases" / kind.folder).glob("*.yaml")):

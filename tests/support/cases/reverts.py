@@ -1,7 +1,5 @@
 """Cases that revert an edit of one resource, and an account that answers from such a case."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Cases that run a command on a CloudFormation stack of one resource, with stubbed responses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

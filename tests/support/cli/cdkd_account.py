@@ -1,7 +1,5 @@
 """An emulated account with the stack `Shop`, and builders for its resources."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable

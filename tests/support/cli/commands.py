@@ -1,7 +1,5 @@
 """Every command of the CLI, by path, such as `revert show`. The root command has the empty path."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import click

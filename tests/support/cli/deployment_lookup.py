@@ -1,7 +1,5 @@
 """Record and deny the requests with which the CLI looks for the deployment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

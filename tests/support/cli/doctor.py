@@ -1,7 +1,5 @@
 """A deployment on moto for `driftwarden doctor` to check."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

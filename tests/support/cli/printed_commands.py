@@ -1,7 +1,5 @@
 """Extracts the commands and JSON inputs that alerts and notifications print."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

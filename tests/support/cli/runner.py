@@ -1,7 +1,5 @@
 """Helpers for fake AWS credentials and for running the CLI in the test process."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

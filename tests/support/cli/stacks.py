@@ -1,7 +1,5 @@
 """Create cdkd stacks with queues on moto, for tests of the CLI."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """Runs the CLI in the test process on a pseudo-terminal of 80 columns, and answers its questions."""
 
-from __future__ import annotations
-
 import os
 import re
 import select

@@ -1,7 +1,5 @@
 """An account without cdkd: stacks in a fake CloudFormation, and their live resources on moto."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -4,8 +4,6 @@ The emulators import little of a definition, so the responses follow LocalStack'
 which was recorded from AWS, and the assertions of SAM's integration tests.
 """
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from typing import Any

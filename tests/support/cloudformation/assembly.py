@@ -1,7 +1,5 @@
 """Write small cloud assemblies, and read the result of a pre-deploy check."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A stack with a security group, for tests of running and failed deploys."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

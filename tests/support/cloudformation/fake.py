@@ -3,8 +3,6 @@
 Create the live resources with moto or a stub, and pass their ids to `deploy`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Compare one resource with the settings of a deployed scanner."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial

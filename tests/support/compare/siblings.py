@@ -1,7 +1,5 @@
 """Test cases in which one resource manages part of another resource's property."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final

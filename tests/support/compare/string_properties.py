@@ -1,7 +1,5 @@
 """Equivalent strings of each kind, and the string properties of a resource type."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from driftwarden.properties.rules.properties import PropertyContext

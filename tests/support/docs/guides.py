@@ -1,7 +1,5 @@
 """The pages and examples of the documentation."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -5,8 +5,6 @@ A `text` block is a message that arrives in another terminal. `...` stands for a
 lines if it is alone on its line.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """Send change events to the deployment on the emulator."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

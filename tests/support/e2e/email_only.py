@@ -1,7 +1,5 @@
 """What on-call and an approver do with nothing but their emails and the AWS console."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from collections.abc import Callable

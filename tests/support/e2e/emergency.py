@@ -1,7 +1,5 @@
 """Follow `docs/guides/emergency.md` on the emulator, with Bash and the AWS CLI."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """Synthesize a deployment with one fleet, and run its state machine on the emulator."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

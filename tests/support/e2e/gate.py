@@ -1,12 +1,10 @@
 """Drive the deployed approval gate as an operator does."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import pytest
 from botocore.exceptions import ClientError
@@ -19,8 +17,6 @@ from tests.support.cli.runner import CliResult, invoke_cli_without_capsys
 
 _TIMEOUT_SECONDS: Final = 120.0
 RUNNING: Final = "RUNNING"
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -202,7 +198,7 @@ class GateDriver:
         return sorted(row["logicalId"] for row in (*report["drifted"], *report["deleted"]))
 
 
-def _wait_until(poll: Callable[[], T | None], describe_timeout: Callable[[], str]) -> T:
+def _wait_until[T](poll: Callable[[], T | None], describe_timeout: Callable[[], str]) -> T:
     deadline = time.monotonic() + _TIMEOUT_SECONDS
     while (found := poll()) is None:
         if time.monotonic() > deadline:

@@ -1,7 +1,5 @@
 """A company's guardrail on the emulator, which has no service control policies."""
 
-from __future__ import annotations
-
 import json
 
 from scripts.emulator.server import Emulator

@@ -1,7 +1,5 @@
 """The guides for reviewers and operators, followed by people who have exactly one of the shipped policies."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The everyday tasks, by people who have exactly one of the shipped policies and work in another region."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """An organization on the emulator, with the management account's stack and those of its stack sets."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A stack with one resource for each kind of refusal, and one that can be reverted."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """An ECS service whose revert starts a deployment, which completes or fails."""
 
-from __future__ import annotations
-
 from scripts.emulator.sample_stacks import Stack
 from scripts.emulator.server import Emulator
 

@@ -1,7 +1,5 @@
 """Run the smoke test on the emulator, and list what it could leave behind."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """A tester for `make smoke --email`, who reads the terminal and does what it says through the SDK."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

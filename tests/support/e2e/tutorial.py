@@ -1,7 +1,5 @@
 """Follow `docs/tutorial.md` as a reader does: in two terminals, in a copy of the repository."""
 
-from __future__ import annotations
-
 import os
 import re
 import select

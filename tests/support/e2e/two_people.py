@@ -1,7 +1,5 @@
 """Drive the approval gate as two IAM users, with the two-person check on."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Run `driftwarden ui` with a role on the emulator, and open it in Chromium."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

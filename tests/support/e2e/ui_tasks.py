@@ -1,7 +1,5 @@
 """What on-call, an approver and a viewer do in the browser."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

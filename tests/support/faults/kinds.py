@@ -1,7 +1,5 @@
 """Faults that an endpoint, a proxy or the network can cause."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Parse the expected outcomes of lost writes from README.md."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from tests.support.paths import ROOT

@@ -3,8 +3,6 @@
 Built on `http.server` because the tests must violate HTTP, which proxy libraries prevent.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 import struct

@@ -4,8 +4,6 @@ The values come from AWS documentation and are kept separate from the scanner's 
 are caught.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 import time

@@ -1,7 +1,5 @@
 """Builds an event log in memory, and its history page."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Small reports of stack A, for table tests of the finding history."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.difference import Difference

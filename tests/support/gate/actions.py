@@ -1,7 +1,5 @@
 """Steps that many tests of the gate share."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Names of roles that IAM and the planner must tell apart in the same way."""
 
-from __future__ import annotations
-
 ADMIN_ROLES = (
     "OrganizationAccountAccessRole",
     "AWSCloudFormationStackSetExecutionRole",

@@ -1,7 +1,5 @@
 """Edits that wait for a revert in a `MemoryDeployment` with many resources or many other stacks."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Takes edits of a CloudFormation stack on moto from the alert through the gate."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """A stack of any resources on moto, which is reverted through the gate or the CLI, for both sources."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """A test harness that invokes the gate's handlers against a mocked stack of two queues."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 As on AWS, an error is named after its exception class. Retry delays are skipped.
 """
 
-from __future__ import annotations
-
 import json
 import time
 import uuid

@@ -1,7 +1,5 @@
 """Checks each message that a test of the gate builds against the published JSON Schema."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """Build the entries of a revert plan."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

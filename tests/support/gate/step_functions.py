@@ -1,7 +1,5 @@
 """Fakes of the Step Functions and CloudTrail APIs that the approval gate calls."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import UTC, datetime

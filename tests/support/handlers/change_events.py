@@ -1,7 +1,5 @@
 """Invoke the function that turns change events into scans."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The context that Lambda passes to a handler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Invoke the scanner and the fleet coordinator with their settings in the environment, as in a deployment."""
 
-from __future__ import annotations
-
 import json
 import os
 from typing import Any

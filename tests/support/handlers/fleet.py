@@ -1,7 +1,5 @@
 """Run the fleet coordinator and its scanners against several accounts on moto."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

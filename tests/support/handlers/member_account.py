@@ -1,7 +1,5 @@
 """Another account, whose scan role can be made unavailable."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

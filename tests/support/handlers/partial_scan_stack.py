@@ -1,7 +1,5 @@
 """A stack under moto for tests that scan only some of its resources."""
 
-from __future__ import annotations
-
 import json
 import time
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Results for a stubbed scan."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.difference import Difference

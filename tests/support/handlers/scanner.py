@@ -1,7 +1,5 @@
 """Fixtures that run the scanner's Lambda handler against moto."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -4,8 +4,6 @@ The rules are those of the CloudWatch User Guide, "Evaluating an alarm" and "Con
 treat missing data". CloudWatch can also look at a few earlier periods, which delays a change of state.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 from collections import defaultdict

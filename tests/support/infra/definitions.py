@@ -1,7 +1,5 @@
 """State machine definitions as the templates have them, which can differ from the Python objects."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs `driftwarden deploy` against moto, and records the CDK's commands instead of running them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Check what the steps of `docs/guides/emergency.md` rely on, in a synthesized deployment."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The configuration whose roles the IAM simulator evaluates."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

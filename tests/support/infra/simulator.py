@@ -1,7 +1,5 @@
 """Evaluate synthesized IAM policies with `@cloud-copilot/iam-simulate`, which runs as a separate process."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Look up resources and IAM statements in synthesized templates."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

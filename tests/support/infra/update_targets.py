@@ -3,8 +3,6 @@
 The ARNs are written by hand from the Service Authorization Reference, independently of `resource_arns.py`.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ResourceState

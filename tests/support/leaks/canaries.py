@@ -1,7 +1,5 @@
 """Plant canary secrets in a test stack. Each starts and ends with a marker, to detect partial leaks."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any, Final

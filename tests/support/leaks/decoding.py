@@ -1,7 +1,5 @@
 """Decode an output in every way that could hide a planted secret."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import contextlib

@@ -3,8 +3,6 @@
 Cloud Control resources, secrets and parameters come from in-memory tables. S3, SNS and STS use moto.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import sys

@@ -1,7 +1,5 @@
 """Canaries that are detectable only by pattern or as an encoded part of a known secret."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import html

@@ -1,7 +1,5 @@
 """A deployment that watches a CDK app with webhook subscriptions, and keeps all of its output."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

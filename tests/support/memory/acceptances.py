@@ -1,7 +1,5 @@
 """Accept edits of a watched stack with the CLI, and read the stored acceptances."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

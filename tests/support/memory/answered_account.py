@@ -1,7 +1,5 @@
 """An account in memory in which a test supplies the answers of the readers' calls."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

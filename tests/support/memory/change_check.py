@@ -1,7 +1,5 @@
 """Checks that each change that a scan saw is in an alert or in the next digest."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

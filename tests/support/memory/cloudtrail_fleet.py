@@ -1,7 +1,5 @@
 """A fleet with the default settings, whose account logs whole CloudTrail records, 15 minutes late."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta

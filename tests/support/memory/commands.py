@@ -1,7 +1,5 @@
 """Run CLI commands against the buckets of the in-memory account."""
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 

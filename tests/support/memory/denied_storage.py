@@ -1,7 +1,5 @@
 """A deployment with change events, whose own S3 and KMS requests a test can deny."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Fixtures that run the scanner against the in-memory account."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

@@ -1,7 +1,5 @@
 """A listed stack whose scans a test can interrupt at any request to the reports bucket."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Listed stacks in the in-memory account, whose requests a test can make fail."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """An in-memory AWS account with four resources, fast enough for thousands of scans."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """CloudTrail's event history in memory, for tests in which time passes between writes and scans."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta

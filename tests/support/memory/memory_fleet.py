@@ -1,7 +1,5 @@
 """Runs a fleet over the in-memory account, on a clock that tests advance."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta

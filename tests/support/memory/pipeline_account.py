@@ -5,8 +5,6 @@ the function's whole configuration, and `environment` is empty in every request 
 `update_function.json` in StackVista/stackstate-agent-integrations).
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """A fleet of similar stacks in the in-memory account, and helpers for its alerts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

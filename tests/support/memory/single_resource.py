@@ -1,7 +1,5 @@
 """A stack with one resource of any type, whose live properties a test supplies."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

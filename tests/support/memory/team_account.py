@@ -1,7 +1,5 @@
 """A product team's in-memory account, and what happens in it in each hour of a month."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """An in-memory account with 40 small CloudFormation stacks, most of which belong to tools."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """An in-memory account in which people and tools create resources outside its stack."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The stack of `watched_stack.py` as the only member of a fleet."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

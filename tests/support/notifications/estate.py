@@ -1,7 +1,5 @@
 """A stack in a fleet, whose edits have authors in CloudTrail."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Any

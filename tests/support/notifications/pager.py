@@ -1,7 +1,5 @@
 """A paging service with a CloudWatch integration."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Publish scans of a stack that has all sinks enabled."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

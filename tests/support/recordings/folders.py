@@ -1,7 +1,5 @@
 """The optional recordings of AWS, and the tools that score against them."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """Load recorded read-backs, and scan them with an edit."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """Replays a recording from the report of `make smoke`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -5,8 +5,6 @@ Usage: `python -m tests.support.recordings.run_scorer SCRIPT [ARG ...]`.
 A scorer creates new sessions and clients for each of its cases.
 """
 
-from __future__ import annotations
-
 import gc
 import runpy
 import sys

@@ -1,7 +1,5 @@
 """Builds reports from differences, with the real severity rules and redaction."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Report factories, and a reports bucket and alerts topic in moto."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress

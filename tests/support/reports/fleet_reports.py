@@ -1,7 +1,5 @@
 """Builds fleet reports and their rows."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

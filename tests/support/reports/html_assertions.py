@@ -1,7 +1,5 @@
 """Security and accessibility assertions shared by all HTML pages."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """A reports bucket in memory."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The status, report and digest pages of a stack with seven edits."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A report with a finding of every kind, and one in which every text is hostile."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

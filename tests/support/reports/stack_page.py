@@ -1,7 +1,5 @@
 """Reads a stack's page as a person does: its text, and the inputs that can be copied from it."""
 
-from __future__ import annotations
-
 import json
 from html.parser import HTMLParser
 from typing import Any

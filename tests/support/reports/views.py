@@ -1,7 +1,5 @@
 """Build the reports that the output formats render."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check declared calls against service models and the list of IAM actions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any

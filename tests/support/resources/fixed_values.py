@@ -3,8 +3,6 @@
 Each entry of a type is one more set of responses for `response_edits.py`. Keys are the ends of field names.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The resource type that the contributor's guide declares as its example."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator
 from types import ModuleType

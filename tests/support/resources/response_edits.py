@@ -6,8 +6,6 @@ that ends with `[]` stands for an element that is added to that list.
 Readers take other branches for other values, so a field is tried in several generated responses.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace

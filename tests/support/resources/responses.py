@@ -1,7 +1,5 @@
 """Fixtures that stub AWS responses for reader tests. A request without a stub fails the test."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Protocol

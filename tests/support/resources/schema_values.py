@@ -1,7 +1,5 @@
 """Generate and edit property values from resource schemas."""
 
-from __future__ import annotations
-
 import copy
 import random
 from collections.abc import Iterator

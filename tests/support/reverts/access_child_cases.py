@@ -1,7 +1,5 @@
 """One case for each kind of access that is held outside a resource's properties."""
 
-from __future__ import annotations
-
 from tests.support.reverts.child_cases import OTHER_ACCOUNT, Client, Steps, arn, case, policy
 
 

@@ -1,7 +1,5 @@
 """Plan the revert of a CloudWatch alarm."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.remediation.model.plan import PlannedResource

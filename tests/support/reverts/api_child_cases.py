@@ -1,7 +1,5 @@
 """One case for each kind of child of APIs and user pools."""
 
-from __future__ import annotations
-
 from tests.support.reverts.child_cases import Client, Steps, case
 
 

@@ -4,8 +4,6 @@ A write can use only declared actions, which `test_simulated_permissions.py` eva
 synthesized roles. The session policy is what depends on the request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Helpers that create and reconfigure an S3 bucket in revert tests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Helpers for tests of a revert that selects a whole stack."""
 
-from __future__ import annotations
-
 from driftwarden.remediation.model.items import PlanItem
 from driftwarden.remediation.model.plan import PlanContent
 from tests.support.reverts.iam_documents import build_document

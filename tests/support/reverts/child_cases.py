@@ -1,7 +1,5 @@
 """One case for each kind of child of storage, messaging, Lambda, IAM and KMS resources."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

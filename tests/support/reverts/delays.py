@@ -1,7 +1,5 @@
 """Skips the waits of a revert whose timeouts the test cannot set, as in a command or a handler."""
 
-from __future__ import annotations
-
 import pytest
 
 

@@ -3,8 +3,6 @@
 A case is a generator. It creates the resource, yields its physical id and template, and then edits it.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

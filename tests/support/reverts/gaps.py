@@ -1,7 +1,5 @@
 """Stubs for operations that the emulator does not implement."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

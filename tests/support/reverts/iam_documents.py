@@ -1,7 +1,5 @@
 """IAM policy documents for revert tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 TRUST = {

@@ -1,7 +1,5 @@
 """One case for each kind of child of network and compute resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.reverts.child_cases import Client, Resource, Steps, arn, case

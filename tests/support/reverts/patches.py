@@ -1,7 +1,5 @@
 """Apply Cloud Control patches as AWS does."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Mapping
 from functools import reduce

@@ -1,7 +1,5 @@
 """Plan the revert of one resource without AWS."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Stacks of any writable type with random drift, generated from the registry schemas."""
 
-from __future__ import annotations
-
 import copy
 import random
 from typing import Any

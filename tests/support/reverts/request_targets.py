@@ -3,8 +3,6 @@
 The formats follow the Service Authorization Reference. The session policies derive theirs from the state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 from urllib.parse import unquote

@@ -1,7 +1,5 @@
 """Capture a revert's requests with stubbed responses, for APIs that no emulator supports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache

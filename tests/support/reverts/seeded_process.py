@@ -3,8 +3,6 @@
 If its input has the plans of another process, it also executes those, and prints the results.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import sys

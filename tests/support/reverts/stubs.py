@@ -1,7 +1,5 @@
 """Clients, timeouts and types for tests that stub every request of a revert."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Describe an update that the rules of a resource type must refuse or check."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any

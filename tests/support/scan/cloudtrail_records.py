@@ -4,8 +4,6 @@ The shapes follow Stratus Red Team's recording of `UpdateFunctionConfiguration`,
 Scaling User Guide, and otherwise the API references with CloudTrail's lower-case first letters.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any

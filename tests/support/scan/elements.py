@@ -1,7 +1,5 @@
 """Build elements of list properties, such as tags and security group rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 GROUP, BALANCER = "EC2::SecurityGroup", "ElasticLoadBalancingV2::LoadBalancer"

@@ -1,7 +1,5 @@
 """A fake of CloudTrail's event history for one resource, which is a queue by default."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import replace

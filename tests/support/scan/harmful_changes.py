@@ -1,7 +1,5 @@
 """Read the cases in `harmful_changes.txt` and `protections.txt`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Scan one resource with an ignore rule."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.findings import StackReport

@@ -1,7 +1,5 @@
 """Resources with one long list: as declared, as AWS may return them, and after an edit of one element."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Estimate the minimum duration of a scan from CPU cost, latency and API quotas."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ The policy is built from the calls that resource types declare. Only the request
 declares.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from functools import wraps

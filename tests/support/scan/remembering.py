@@ -1,7 +1,5 @@
 """Scan a stack with its snapshot, as a scanner does, but without storing the finding history."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.core.stacks import StackId

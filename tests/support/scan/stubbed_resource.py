@@ -1,7 +1,5 @@
 """Read and scan one resource of either source against stubbed responses, with its snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """CloudTrail events that use a resource without changing its configuration."""
 
-from __future__ import annotations
-
 TRAFFIC = [
     "athena:StartQueryExecution",
     "autoscaling:CompleteLifecycleAction",

@@ -1,7 +1,5 @@
 """State builders and a fake reference resolver."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """Fault injection for tests of the state bucket."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

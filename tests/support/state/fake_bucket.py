@@ -1,7 +1,5 @@
 """An in-memory state bucket with S3's conditional writes, which can pause or fail at each request."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

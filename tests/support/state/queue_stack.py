@@ -1,7 +1,5 @@
 """An emulated stack with two queues, and the programs that can run against it concurrently."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

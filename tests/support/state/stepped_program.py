@@ -4,8 +4,6 @@ Each program runs in a thread and pauses before every request, so a test can cho
 program at any point.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

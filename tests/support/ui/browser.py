@@ -1,7 +1,5 @@
 """Reads the UI's pages and submits their forms through Flask's test client, as a browser would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Opens the UI of an in-memory deployment in Chromium, for what only a real browser does."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Connection reuse within and between Lambda invocations."""
 
-from __future__ import annotations
-
 import resource
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Advice on a denial gives a configuration line that is valid and names what was denied."""
 
-from __future__ import annotations
-
 import tomllib
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The regions that an ownership check searches."""
 
-from __future__ import annotations
-
 from botocore.stub import Stubber
 
 from driftwarden.aws.clients import Clients

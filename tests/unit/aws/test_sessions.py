@@ -1,7 +1,5 @@
 """Assumed-role sessions."""
 
-from __future__ import annotations
-
 import os
 import threading
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The shared TLS context verifies certificates and loads the CA bundle once."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import hashlib

@@ -1,7 +1,5 @@
 """Clients retry malformed responses, then raise them as connection errors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import UTC

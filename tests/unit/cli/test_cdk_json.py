@@ -1,7 +1,5 @@
 """cdkd's state bucket can be named in the `cdk.json` of the current folder."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`init`, `doctor` and `permissions` for CloudFormation stacks, without a cdkd bucket."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import boto3

@@ -1,7 +1,5 @@
 """Options before the command, and advice for commands that do not exist."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

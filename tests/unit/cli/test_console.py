@@ -1,7 +1,5 @@
 """Console encoding and line wrapping."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

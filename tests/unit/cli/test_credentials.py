@@ -1,7 +1,5 @@
 """Missing and expired credentials give one message that says what to do."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 from typing import Any

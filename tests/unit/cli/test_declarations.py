@@ -1,7 +1,5 @@
 """Each command has a module with its name, and its typed options match what click parses."""
 
-from __future__ import annotations
-
 import inspect
 import pkgutil
 from typing import Any, get_type_hints

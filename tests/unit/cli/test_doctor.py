@@ -1,7 +1,5 @@
 """The `doctor` and `scan` commands, and the discovery of a deployment."""
 
-from __future__ import annotations
-
 import io
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """`doctor` checks the subscriptions of each topic, and sends test messages on request."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import Mock

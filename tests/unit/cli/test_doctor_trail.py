@@ -1,7 +1,5 @@
 """`doctor` warns if `watch_events` is on and no CloudTrail trail logs the writes that it needs."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """Each problem is printed once, and having no deployment is not a problem."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cli.stacks import CliRunner, build_queue_state, create_queue, put_state

@@ -1,7 +1,5 @@
 """Help text fits a terminal and its examples are valid."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

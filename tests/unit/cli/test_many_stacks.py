@@ -1,7 +1,5 @@
 """Batched scans: memory use, progress and output."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

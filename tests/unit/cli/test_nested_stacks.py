@@ -1,7 +1,5 @@
 """Tests for the selection of nested stacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.stacks import SourceKind, StackRef

@@ -1,7 +1,5 @@
 """Offline comparison returns one result per input line."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import Any

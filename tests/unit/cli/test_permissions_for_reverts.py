@@ -1,7 +1,5 @@
 """`driftwarden permissions STACK --revert`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which policy the error of a denied command names."""
 
-from __future__ import annotations
-
 import pytest
 from botocore.exceptions import ClientError
 

@@ -1,7 +1,5 @@
 """`drift` prints each of several stacks when it is done, without showing a later stack's secret."""
 
-from __future__ import annotations
-
 import io
 import sys
 import threading

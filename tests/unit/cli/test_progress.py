@@ -1,7 +1,5 @@
 """The progress bar says what a scan is waiting for."""
 
-from __future__ import annotations
-
 import io
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Tests for RecordedOutput."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.cli.output.recorded import RecordedOutput

@@ -1,7 +1,5 @@
 """`driftwarden drift --accept` and `--revert`: plans, prompts, output and exit codes."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """State machine definitions with secret substitutions are never printed, accepted or reverted."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Stack listings and stack name patterns."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The CLI imports only the modules that a command line needs."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`driftwarden history`, `explain`, `status`, `--format` and `--fail-on`."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime

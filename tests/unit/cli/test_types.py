@@ -1,7 +1,5 @@
 """`driftwarden types`."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.cli.commands.types.support import list_unread_properties

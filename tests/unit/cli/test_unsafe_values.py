@@ -1,7 +1,5 @@
 """Ending the finding for an unsafe value that cdkd captured."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`explain --verbose` prints the rule for each path."""
 
-from __future__ import annotations
-
 import json
 
 import boto3

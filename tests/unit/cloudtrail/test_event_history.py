@@ -1,7 +1,5 @@
 """Which requests a search of event history sends, and which records it returns."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.cloudtrail.event_history import EventHistory

@@ -1,7 +1,5 @@
 """The services and regions under which CloudTrail logs a resource type's writes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which resources a write marks, and the times of writes that a run keeps."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any

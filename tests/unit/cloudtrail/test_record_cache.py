@@ -1,7 +1,5 @@
 """The CloudTrail records that scans share in memory."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest.mock import Mock

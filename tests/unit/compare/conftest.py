@@ -1,7 +1,5 @@
 """Fixtures for comparing one resource within a stack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

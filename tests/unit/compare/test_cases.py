@@ -1,7 +1,5 @@
 """The cases in `tests/cases/comparison`: false alarms, and the real edits that resemble them."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Property-based tests of comparison and normalization on arbitrary JSON."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Property declarations must match the registry schema without duplicating it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

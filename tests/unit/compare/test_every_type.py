@@ -1,7 +1,5 @@
 """Check that no resource type's rules hide an edit to a declared value."""
 
-from __future__ import annotations
-
 import copy
 import random
 from typing import Any

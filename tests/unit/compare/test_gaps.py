@@ -1,7 +1,5 @@
 """Declared properties that AWS does not return are reported as not compared."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

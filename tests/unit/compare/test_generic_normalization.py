@@ -1,7 +1,5 @@
 """Normalizations shared by many resource types, each with edits that it must not hide."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Semantic comparison of GraphQL schemas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Edits next to a noise rule are reported, and service defaults are not."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`Fn::Cidr` writes all groups of an IPv6 block, and EC2 returns the block shortened."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.scan.captures import WatchedResource

@@ -1,7 +1,5 @@
 """With `reports_operation`, a comparison reports the changes of controllers that a deploy can reset."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

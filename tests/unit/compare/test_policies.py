@@ -1,7 +1,5 @@
 """Semantic comparison of IAM policies and other JSON documents."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

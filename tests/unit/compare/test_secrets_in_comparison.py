@@ -1,7 +1,5 @@
 """Unknown values and resolved secrets inside a baseline."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

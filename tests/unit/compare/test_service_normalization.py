@@ -1,7 +1,5 @@
 """Values that services rewrite, each with edits that the rule must not hide."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """What a stack asks AWS or a custom resource to set is expected. A lookalike is not."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Security group rules whose source is a group of another account."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Comparison of tag lists and tag maps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

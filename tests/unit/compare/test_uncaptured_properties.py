@@ -1,7 +1,5 @@
 """Live values that the baseline does not contain."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """Tags that AWS adds beside a declared tag of which a part is unknown."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

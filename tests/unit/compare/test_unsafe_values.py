@@ -1,7 +1,5 @@
 """Undeclared values that a severity rule calls unsafe."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

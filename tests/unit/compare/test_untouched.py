@@ -4,8 +4,6 @@ Each line of `untouched.jsonl` is an input for `driftwarden compare --jsonl`, pl
 that must be detected. A new false alarm belongs in `tests/cases/comparison`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """One row for each limit that can keep a run from reaching a stack."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Which problem a fleet opens for a place that its discovery cannot read."""
 
-from __future__ import annotations
-
 from coordinate_fleet.problems import track_discovery
 from driftwarden.fleet.discovery.alert_state import AlertState
 from driftwarden.fleet.discovery.comparison import InventoryChanges

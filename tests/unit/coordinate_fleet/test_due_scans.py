@@ -1,7 +1,5 @@
 """One row for each condition that decides which scan a fleet's stack gets, and whether it was missed."""
 
-from __future__ import annotations
-
 import json
 from datetime import datetime, timedelta
 from typing import Any

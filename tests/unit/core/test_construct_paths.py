@@ -1,7 +1,5 @@
 """Matching names and construct paths with stacks and resources."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.construct_paths import find_logical_id, is_construct_path, matches_stack

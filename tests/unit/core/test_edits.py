@@ -1,7 +1,5 @@
 """Which findings are one edit."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.edits import EditKey, group_edits

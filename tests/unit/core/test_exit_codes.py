@@ -1,7 +1,5 @@
 """The exit code is 1 for drift, 2 for an incomplete comparison, and otherwise 0."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The advice to install an extra or a version names the installer and the source that the user chose."""
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -1,7 +1,5 @@
 """Internal errors are logged with their location and without any values."""
 
-from __future__ import annotations
-
 import json
 import logging
 from typing import Any

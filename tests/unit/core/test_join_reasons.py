@@ -1,7 +1,5 @@
 """Several reasons are joined as sentences that a frame can still embed."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.advice import join_reasons

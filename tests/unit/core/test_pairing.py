@@ -1,7 +1,5 @@
 """Pairing the elements of two lists gives the results of trying every pair."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Decoding and replacement of the files that users write."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """One row for each condition about a history's event log, read times and next scan."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The effect of partial scans on finding history and alerts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from types import SimpleNamespace

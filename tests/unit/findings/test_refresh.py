@@ -1,7 +1,5 @@
 """A history that is read for each reverted resource."""
 
-from __future__ import annotations
-
 from driftwarden.findings.storage.store import load_history
 from tests.support.memory.watched_stack import STACK
 from tests.support.reports.memory_bucket import MemoryBucket

@@ -1,7 +1,5 @@
 """When a stack of a fleet is due for a full scan."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import datetime

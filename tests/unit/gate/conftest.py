@@ -1,7 +1,5 @@
 """Gate document fixtures, based on a plan with two revertible resources and a refused one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Storing and finding the gate's documents."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.errors import AlreadyDecided, GateError, PlanMismatch, UnknownPlan

@@ -1,7 +1,5 @@
 """Tests for the gate's documents and their JSON Schemas."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from importlib.resources import files

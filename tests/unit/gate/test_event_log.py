@@ -1,7 +1,5 @@
 """The events that a revert request leaves in the log."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for ExecutionVerifier when Step Functions lags or fails."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """What the executor writes, given the approved plan and a new plan of the stack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """Which findings of a plan have ended since it was made."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from unittest.mock import Mock
 

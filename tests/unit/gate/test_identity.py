@@ -1,7 +1,5 @@
 """Tests for the four-eyes checks based on CloudTrail identities."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any

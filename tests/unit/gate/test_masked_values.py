@@ -1,7 +1,5 @@
 """An approval covers only the masked values that existed when it was requested."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 from driftwarden.gate.masked_values import hash_masked_values, load_masked_value_check

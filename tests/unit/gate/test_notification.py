@@ -1,7 +1,5 @@
 """Tests for the content and size of gate notifications."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Which writes the planner refuses, or warns about, because the revert role lacks a permission."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Exactly which ARNs a revert session may write to."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """The names of runs, and the references to a plan that people type."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

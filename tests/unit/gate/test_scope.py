@@ -1,7 +1,5 @@
 """Which items of a scan and a plan a request covers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

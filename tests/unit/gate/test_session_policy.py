@@ -1,7 +1,5 @@
 """Tests that session policies allow only the approved updates on the approved resources."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import patch

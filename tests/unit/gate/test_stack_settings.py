@@ -1,7 +1,5 @@
 """Which roles the gate uses for a stack."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

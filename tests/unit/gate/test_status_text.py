@@ -1,7 +1,5 @@
 """What `revert show` and `revert list` print."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

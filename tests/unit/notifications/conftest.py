@@ -1,7 +1,5 @@
 """Fixtures for a stack with all sinks enabled."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial

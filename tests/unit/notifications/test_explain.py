@@ -1,7 +1,5 @@
 """One row for each condition that explains why a finding did or did not alert."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """One row for each condition that claims a record, publishes its messages and records them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import Final

@@ -1,7 +1,5 @@
 """Which edits the chart counts, and which days it marks as incomplete."""
 
-from __future__ import annotations
-
 import re
 from unittest.mock import Mock
 

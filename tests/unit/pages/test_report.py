@@ -1,7 +1,5 @@
 """The HTML report."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

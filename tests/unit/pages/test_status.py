@@ -1,7 +1,5 @@
 """What the status page lists, folds and omits."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

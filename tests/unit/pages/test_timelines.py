@@ -1,7 +1,5 @@
 """Which events share a row of the history page, and what the row says."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

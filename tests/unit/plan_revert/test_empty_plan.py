@@ -1,7 +1,5 @@
 """One row for each reason why a plan has nothing to approve."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

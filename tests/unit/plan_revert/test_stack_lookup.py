@@ -1,7 +1,5 @@
 """One row for each condition that finds the stack of a revert request."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reading cloud assemblies, which are untrusted."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable

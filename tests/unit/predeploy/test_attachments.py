@@ -1,7 +1,5 @@
 """Which verdicts make `predeploy` list what another stack attached, such as a queue's policy."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.predeploy.check import _endangers_attachment

@@ -1,7 +1,5 @@
 """Batch responses may only confirm that a resource is unchanged."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

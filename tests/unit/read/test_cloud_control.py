@@ -1,7 +1,5 @@
 """Cloud Control reads types without a dedicated reader, and all resources that it provisioned."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Captures in which current cdkd releases differ from the recorded ones. Their shapes follow its readers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Only the main call can report a resource as deleted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

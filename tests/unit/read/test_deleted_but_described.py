@@ -1,7 +1,5 @@
 """A deletion status in the main response ends the read."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

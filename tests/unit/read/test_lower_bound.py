@@ -1,7 +1,5 @@
 """The benchmark's lower bound on scan time: the largest of quota, latency and CPU time."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.read.quotas import CONCURRENCY, DEFAULT_CONCURRENCY

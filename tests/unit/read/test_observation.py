@@ -1,7 +1,5 @@
 """An observation answers repeated requests during a scan, and never afterwards."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 import pytest

@@ -1,7 +1,5 @@
 """Each service's pending values are read in the form of the type's properties."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The rate limiter keeps requests within documented quotas."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Each request consumes exactly one rate limit token."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

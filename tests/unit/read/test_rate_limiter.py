@@ -1,7 +1,5 @@
 """Scans that share a quota slow down instead of failing reads."""
 
-from __future__ import annotations
-
 import heapq
 import random
 from itertools import count

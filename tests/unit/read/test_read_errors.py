@@ -1,7 +1,5 @@
 """Failure reasons for unsent, malformed and unsupported calls."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

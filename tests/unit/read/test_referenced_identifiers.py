@@ -1,7 +1,5 @@
 """Dynamic references in identifying properties are resolved before the resource is read."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

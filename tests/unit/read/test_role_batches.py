@@ -1,7 +1,5 @@
 """Batch reads of IAM roles join ListRoles with GetAccountAuthorizationDetails."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The read scheduler: ordering, dependencies and concurrency limits."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Without observed properties, responses are converted to template format and compared with it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

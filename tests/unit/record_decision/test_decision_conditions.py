@@ -1,7 +1,5 @@
 """One row for each condition under which the recorder stores, delivers or refuses a decision."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """Fixtures that run a type's writes against stubbed clients and record the requests."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

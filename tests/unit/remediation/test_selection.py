@@ -1,7 +1,5 @@
 """Selection of resources and property paths."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.errors import UsageError

@@ -1,7 +1,5 @@
 """Schema and redaction of the stored scan report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from importlib.resources import files

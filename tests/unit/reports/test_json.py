@@ -1,7 +1,5 @@
 """The shape and escaping of `--json` output."""
 
-from __future__ import annotations
-
 import json
 import sys
 import unicodedata

@@ -1,7 +1,5 @@
 """Which findings of an edit the offered revert and `accept` name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

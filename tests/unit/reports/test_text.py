@@ -1,7 +1,5 @@
 """The terminal report: summary line, sections and escaping."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The sentence that later offers of a revert quote. `tests/integration/cli/ui` has its whole life."""
 
-from __future__ import annotations
-
 from driftwarden.wording.description import MAX_REJECTION_LENGTH
 from request_approval.rejections import describe_rejection
 from tests.support.gate.builders import make_decision, make_plan, make_step

@@ -1,7 +1,5 @@
 """Check for all types that a declared property is compared, cannot be edited, or is a gap."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validate batch declarations against botocore's service models."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import Any

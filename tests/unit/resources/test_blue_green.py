@@ -1,7 +1,5 @@
 """A service that CodeDeploy releases has a pair of target groups, even if no stack declares that pair."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

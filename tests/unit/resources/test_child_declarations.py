@@ -1,7 +1,5 @@
 """Check child collections against botocore's models, the registry schemas and the list of IAM actions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Check that every declared fact that no schema states cites a source."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Converters between API values and CloudFormation properties."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest

@@ -1,7 +1,5 @@
 """Check that every declarable field is read, is exempt for a reason, or is listed as not read yet."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.resources.schema.store import get_schema, list_unread_paths

@@ -1,7 +1,5 @@
 """Validate type declarations against CloudFormation schemas, botocore models and IAM actions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Resources that AWS still describes after deletion are read as deleted."""
 
-from __future__ import annotations
-
 import pytest
 from botocore.model import StructureShape
 

@@ -4,8 +4,6 @@ A service's operation or field counts as used if a module that calls the service
 much rather than too little. Structures that are passed on whole contain only what a template declares.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Check that no type reports a failed read as a deletion."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Readers keep every value of a list, and filters drop only the children that they recognize."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 from typing import Any

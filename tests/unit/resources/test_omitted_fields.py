@@ -1,7 +1,5 @@
 """Edits of the fields that a template omits inside a declared property, and what AWS does to them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Every declared write rule is on a declaration that a revert uses."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """A change to what a reader returns needs a higher format number, or an upgrade gives false alarms."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

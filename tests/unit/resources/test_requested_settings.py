@@ -1,7 +1,5 @@
 """Account for the calls that readers make only sometimes, and for the policies that they never request."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 

@@ -1,7 +1,5 @@
 """Parsing of the numbers and booleans that templates give as text."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

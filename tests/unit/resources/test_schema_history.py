@@ -1,7 +1,5 @@
 """Check what a refresh of the registry schemas records."""
 
-from __future__ import annotations
-
 import json
 from datetime import date
 from pathlib import Path

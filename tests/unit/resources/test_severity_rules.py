@@ -1,7 +1,5 @@
 """Severity rules refer to fields that a scan can return."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from functools import cache

@@ -1,7 +1,5 @@
 """What cfn-lint adds to the registry schemas, or omits, does not change what is compared."""
 
-from __future__ import annotations
-
 import pytest
 
 from scripts.generate import type_schemas

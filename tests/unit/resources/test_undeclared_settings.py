@@ -1,7 +1,5 @@
 """A setting that runs code, or copies, exposes or deletes data, is found although the template omits it."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Callable

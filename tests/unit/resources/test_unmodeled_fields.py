@@ -1,7 +1,5 @@
 """Check for every reader that a field which was really removed is not blamed on botocore or on the reader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Check that every readable type can be updated, or has a documented reason why not."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import pytest

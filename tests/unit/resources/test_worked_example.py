@@ -1,7 +1,5 @@
 """Check that the example declaration in the resource type guide works."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.compare.comparison import compare

@@ -1,7 +1,5 @@
 """The order in which a type's writes run."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.resources.spec.prop import Prop

@@ -1,7 +1,5 @@
 """A rule file's change looks at only the rules that can concern each finding, and misses none of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 from unittest.mock import Mock

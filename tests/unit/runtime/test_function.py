@@ -1,7 +1,5 @@
 """The memory of a warm function does not grow."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

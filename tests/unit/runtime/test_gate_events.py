@@ -1,7 +1,5 @@
 """The errors for an invalid input of a state machine."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

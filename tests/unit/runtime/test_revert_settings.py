@@ -1,7 +1,5 @@
 """One row for each condition that decides whether a stack allows reverts, and with which roles."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

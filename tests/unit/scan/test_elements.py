@@ -1,7 +1,5 @@
 """Tags, attributes, rules and policies are findings of their own, before and after deploys."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

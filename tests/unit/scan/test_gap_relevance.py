@@ -1,7 +1,5 @@
 """Only a value that someone can edit is a gap, and the riskiest gaps come first."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

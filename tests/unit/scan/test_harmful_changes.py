@@ -1,7 +1,5 @@
 """Harmful edits from public catalogues are reported with a high enough severity."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """`make check` runs behaviour tests for every module."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`driftwarden deploy` ends without a traceback on Ctrl-C."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

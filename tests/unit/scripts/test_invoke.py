@@ -1,7 +1,5 @@
 """How `make invoke` chooses a stack and loads a function's settings. The end-to-end tests run the events."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

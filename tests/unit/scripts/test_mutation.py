@@ -1,7 +1,5 @@
 """The script that disables conditions."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

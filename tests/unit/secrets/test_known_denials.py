@@ -1,7 +1,5 @@
 """A deployment does not request a secret that it has not granted to its roles."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Property-based tests that masked changes contain no secret, wherever it is placed."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Callable, Iterator, Mapping

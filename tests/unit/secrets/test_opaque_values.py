@@ -1,7 +1,5 @@
 """The values that `keep` writes into a file only on request."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.secrets.text.entropy import is_opaque

@@ -1,7 +1,5 @@
 """Resolving, comparing and masking together, as in a scan."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A secret stays masked if only a stack event shows it, whichever scan is the first."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import UTC, datetime

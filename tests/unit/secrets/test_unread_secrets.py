@@ -1,7 +1,5 @@
 """A copy of a secret stays masked if the scan has not compared the resource that has the secret."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The cases in `tests/cases/severity`: how a first scan rates an edit."""
 
-from __future__ import annotations
-
 from typing import Any, Literal, get_args
 
 import pytest

@@ -1,7 +1,5 @@
 """An edit that can stop a workload is not rated like a cosmetic edit, or like an attack."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """An edited security group rule is rated among only the rules that can affect it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

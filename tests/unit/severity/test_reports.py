@@ -1,7 +1,5 @@
 """Severities in stack reports, user overrides and exit codes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Built-in severity rules for property changes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

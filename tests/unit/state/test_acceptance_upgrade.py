@@ -1,7 +1,5 @@
 """The acceptances that earlier releases stored still apply."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

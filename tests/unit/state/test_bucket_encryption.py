@@ -1,7 +1,5 @@
 """A write repeats its bucket's encryption in the headers that service control policies demand."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

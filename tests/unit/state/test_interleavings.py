@@ -1,7 +1,5 @@
 """Tests of the lock under every interleaving of two writers, and a crash at every request."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from datetime import timedelta

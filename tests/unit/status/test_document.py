@@ -1,7 +1,5 @@
 """Content and ordering of the fleet report."""
 
-from __future__ import annotations
-
 import json
 
 import jsonschema

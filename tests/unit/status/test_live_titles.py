@@ -1,7 +1,5 @@
 """Which events get the title of a finding's present value."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.severity import SeverityLevel

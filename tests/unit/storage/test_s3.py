@@ -1,7 +1,5 @@
 """The keys of stored reports, the requests to S3, and their error messages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace

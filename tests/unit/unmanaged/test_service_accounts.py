@@ -1,7 +1,5 @@
 """A role in no stack is not critical for trusting one service account of the account's own EKS cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The rule file decides with the built-in rules which values of a resource in no stack are critical."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

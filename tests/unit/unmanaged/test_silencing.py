@@ -1,7 +1,5 @@
 """Neither an unreadable stack nor modest permissions silence a resource that belongs to no stack."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The line for each changed field."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

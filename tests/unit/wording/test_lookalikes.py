@@ -1,7 +1,5 @@
 """A change that looks like none is marked. Ordinary text in another script is not."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

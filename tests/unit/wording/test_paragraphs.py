@@ -1,7 +1,5 @@
 """Edits share a paragraph only if that hides nothing from the reader."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.wording.paragraphs import Paragraph, format_paragraphs

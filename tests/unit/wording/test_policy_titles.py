@@ -1,7 +1,5 @@
 """A policy's title says who may now do what, and a consequence is shown only where it is true."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

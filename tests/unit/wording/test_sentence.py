@@ -1,7 +1,5 @@
 """The sentence that says what a finding is."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A scheduled deletion, and a number that means "no limit", are not described literally."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -7,8 +7,6 @@ AWS omits fields freely, including some that its service models mark as required
 its absence would be read as "deleted", and a recorded response or the API reference shows that it is sent.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ unconfigured feature, so an unreliable network drains the quota, and one malform
 read.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from typing import Any, Final

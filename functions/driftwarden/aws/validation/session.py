@@ -5,8 +5,6 @@ into a RequestTimeout error, which standard retry mode retries. If the last atte
 `after-call` event raises MalformedResponseError.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 Authors are written as in `ChangeActor.names`, such as `ann (role Admin) or role Release`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches

@@ -3,8 +3,6 @@
 The output names all three, so that a stack which was never seen does not look clean.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from driftwarden.aws.error_codes import is_denied

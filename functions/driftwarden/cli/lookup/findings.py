@@ -1,7 +1,5 @@
 """Finds the stack of a finding or a resource, among the scanned stacks or else in this account."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.cli.lookup.resources import find_resource_stack

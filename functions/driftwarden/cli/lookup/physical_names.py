@@ -4,8 +4,6 @@ Two places are searched. The stacks of the caller's account have every declared 
 histories add the other accounts and the resources in no stack, but only resources that had a finding.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

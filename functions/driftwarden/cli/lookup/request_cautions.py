@@ -1,7 +1,5 @@
 """Says what an acceptance or an ignore rule does to the revert requests that await approval."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 

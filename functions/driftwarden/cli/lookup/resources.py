@@ -1,7 +1,5 @@
 """Finds the resource that a command line names, and its stack."""
 
-from __future__ import annotations
-
 from driftwarden.cli.lookup.physical_names import has_physical_name
 from driftwarden.cli.lookup.stacks import StackSearch, identifies_stack
 from driftwarden.cli.lookup.states import list_logical_ids

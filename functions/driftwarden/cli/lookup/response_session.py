@@ -1,7 +1,5 @@
 """Lets a command or the UI respond to findings, with the caller's credentials and options."""
 
-from __future__ import annotations
-
 from driftwarden.cli.lookup.scanner_data import require_reports_bucket
 from driftwarden.cli.lookup.selection import ScanningSelector, require_own_account
 from driftwarden.cli.lookup.sources import locate_control_bucket, switch_source

@@ -4,8 +4,6 @@ With these and a fleet's marks (see `cloudtrail/event_history.py`), a command ge
 scheduled scan.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The settings and the scan that all commands use."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Such a finding's stack is scanned with the caller's credentials. With `--ignore-
 scanner applies other rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property

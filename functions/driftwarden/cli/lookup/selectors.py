@@ -1,7 +1,5 @@
 """Finds the resources and properties that `--only` selects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple

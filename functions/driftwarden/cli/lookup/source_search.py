@@ -3,8 +3,6 @@
 cdkd keeps the stacks of all regions in one S3 state bucket. CloudFormation needs a query in each region.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Opens a source of stacks for a command, and finds the control bucket of CloudFormation stacks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

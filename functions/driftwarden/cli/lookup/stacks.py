@@ -3,8 +3,6 @@
 A root stack is one that is not nested in another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

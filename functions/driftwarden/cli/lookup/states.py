@@ -1,7 +1,5 @@
 """Loads the state of the selected stacks. A stack that cannot be loaded becomes a report that says so."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

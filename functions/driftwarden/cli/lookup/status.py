@@ -1,7 +1,5 @@
 """Builds the report that the `status` command and the UI show, from the result of `load_status`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The choices of `drift --format` that are rendered from a `ScanReport`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from importlib import import_module

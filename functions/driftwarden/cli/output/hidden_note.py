@@ -1,7 +1,5 @@
 """Watches a command's output for `(hidden 1)`, so that one note can explain all such values."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.showing import HIDDEN

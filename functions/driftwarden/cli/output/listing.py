@@ -8,8 +8,6 @@ Example:
             Orders  022bb9bfc733-95bb9161abb3197d21bb9606
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final

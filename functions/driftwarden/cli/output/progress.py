@@ -1,7 +1,5 @@
 """The progress bar, imported only when output goes to a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from rich.console import Console, RenderableType

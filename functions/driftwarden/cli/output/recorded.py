@@ -1,7 +1,5 @@
 """Output that is kept in memory, for a session without a terminal."""
 
-from __future__ import annotations
-
 import io
 
 from rich.console import Console

@@ -1,7 +1,5 @@
 """Words a failed request. No message has a traceback, which could contain a secret."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import Literal
 

@@ -4,8 +4,6 @@ The link works once, and sets a cookie. Browsers send a cookie to every port of 
 8.5), so the pages and the cookie are under a random path. That path alone gives no access.
 """
 
-from __future__ import annotations
-
 import logging
 import secrets
 import threading

@@ -3,8 +3,6 @@
 waitress would answer 413 itself and close the connection while the browser is still sending.
 """
 
-from __future__ import annotations
-
 from copy import copy
 
 from waitress.buffers import OverflowableBuffer

@@ -1,7 +1,5 @@
 """The page "Not watched": everything in which an edit can go unnoticed, or sends no alert."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The page of an edit for the requester and approver policies, which can read histories but no reports."""
 
-from __future__ import annotations
-
 from werkzeug import Response
 
 from driftwarden.cli.ui.failures import UnknownFindingError

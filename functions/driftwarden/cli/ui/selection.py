@@ -4,8 +4,6 @@ Selecting an edit takes one click on a list without values. An id in a request l
 against undoing containment, so each value with a warning is left out unless its own checkbox is ticked too.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Serves the UI on the loopback interface, and gives its link to the terminal and the browser."""
 
-from __future__ import annotations
-
 import errno
 import logging
 import os

@@ -1,7 +1,5 @@
 """Loads the edits that a URL names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from driftwarden.cli.lookup.response_session import CallerSession

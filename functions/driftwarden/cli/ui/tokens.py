@@ -1,19 +1,15 @@
 """Keeps a value on the server from one request to the next."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 from datetime import UTC, datetime, timedelta
-from typing import Final, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 _LIFETIME: Final = timedelta(minutes=10)
 """Measured by the wall clock, because a monotonic one can stop while a laptop sleeps."""
 
 
-class TokenStore(Generic[T]):
+class TokenStore[T]:
     """Values under random tokens. Each token works once, and for ten minutes."""
 
     def __init__(self) -> None:

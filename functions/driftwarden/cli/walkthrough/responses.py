@@ -1,7 +1,5 @@
 """The responses that apply to a finding, and the command line of each."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Callable, Sequence

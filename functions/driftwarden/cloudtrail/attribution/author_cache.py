@@ -1,7 +1,5 @@
 """Shares one `AuthorFinder` among the rules with `by` that a scan of a stack evaluates."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

@@ -5,8 +5,6 @@ statement, and Bob adds another. Mallory's request is the first that has her sta
 when a pipeline rewrites the policy a week later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Final

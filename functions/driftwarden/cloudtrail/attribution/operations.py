@@ -5,8 +5,6 @@ resource without changing it. An unknown operation counts as a change: a needles
 missed edit. Operation names are from the botocore models, and a test checks that no revert uses one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ A request that selects a revision does not show what it contains. Whoever regist
 scripts also copy a family's latest revision, so whoever registered an earlier one may have chosen a part.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple

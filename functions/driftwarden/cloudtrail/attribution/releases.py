@@ -4,8 +4,6 @@ The registration, the deployment and the scan that first shows the revision can 
 has too many writes in that time to read them all, so each of these calls is looked up by its event name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta

@@ -4,8 +4,6 @@ The history has the author of each value of a finding, but not which grants that
 request shows that. So the search goes back, one record for each value, until a request still has the grant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from driftwarden.cloudtrail.attribution.author_finder import AuthorFinder, is_write_of

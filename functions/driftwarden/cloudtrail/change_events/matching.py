@@ -3,8 +3,6 @@
 Request parameters can contain secrets, so only the caller, operation and time are retained.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
 from typing import Any

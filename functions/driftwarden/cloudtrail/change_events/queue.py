@@ -1,7 +1,5 @@
 """Sends requests to SQS queues, and postpones scans through the change event queue."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import timedelta

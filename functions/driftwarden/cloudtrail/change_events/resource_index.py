@@ -7,8 +7,6 @@ event matches if it mentions all parts of one name. For example, the id `api1|st
 `stage1`. A resource also has its parents' names, because a write to a queue can change the queue's policy.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Collection, Iterator

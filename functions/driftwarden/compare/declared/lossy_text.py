@@ -4,8 +4,6 @@
 template reads `Z?rich` and the live value is `Zürich`, then `Zürich` is expected.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

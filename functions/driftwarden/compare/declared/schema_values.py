@@ -1,7 +1,5 @@
 """Walk, check and convert values by their CloudFormation registry schema."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

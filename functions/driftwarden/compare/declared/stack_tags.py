@@ -4,8 +4,6 @@ Which types receive them varies by type and over time (CloudFormation user guide
 therefore expected only where its key is live, or where an earlier scan saw it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A capture mixes declared values with AWS's defaults. The template tells them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from itertools import islice

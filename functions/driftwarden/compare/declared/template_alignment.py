@@ -1,7 +1,5 @@
 """Match a template's names, formats and paths with those of the properties that cdkd captured."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check a template's properties strictly against the CloudFormation registry schema."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

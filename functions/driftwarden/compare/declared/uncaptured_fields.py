@@ -3,8 +3,6 @@
 A comparison of the template with the capture would otherwise take these fields for deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -9,8 +9,6 @@ lenient where AWS is:
 - Alternatives (`oneOf`) are not checked. A type's `dependencies` keep a revert from combining them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, Final

@@ -3,8 +3,6 @@
 For example, a template declares `FifoQueue: false`, and SQS returns no such attribute. That is not drift.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Autoscaled properties, which drift only when they leave their declared range."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

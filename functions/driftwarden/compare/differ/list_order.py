@@ -3,8 +3,6 @@
 For example, reordered subnet ids are no drift, but the reordered layers of a function are.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Mapping
 from typing import Any

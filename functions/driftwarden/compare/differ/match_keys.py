@@ -7,8 +7,6 @@ Keys only save time. Two values that the differ accepts must never have differen
 any rule could match it with a different one. A new rule of that kind needs a condition here.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass

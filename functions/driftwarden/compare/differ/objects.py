@@ -1,7 +1,5 @@
 """Rules that apply to an object, tag map or policy as a whole, before its fields are compared."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from typing import Any

@@ -3,8 +3,6 @@
 For example, two parameters have the same CIDR, and each gives a security group a rule for port 22.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import Any

@@ -7,8 +7,6 @@ siblings add to it. Each item is a value, a predicate for live elements, a `Matc
 value), or ALL_ELEMENTS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 For example, a template gives a database the identifier `Orders`, and RDS stores it as `orders`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ AWS returns much that a template omits. A queue's default `VisibilityTimeout` of
 value of 600 is, and so is a `RedrivePolicy`, which AWS never sets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain

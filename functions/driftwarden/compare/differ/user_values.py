@@ -1,7 +1,5 @@
 """Heuristics that tell user-configured values from service defaults when no default is known."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -13,8 +13,6 @@ Lists are compared as sequences, sets, keyed collections or subsets. A rule that
 match must also keep `match_keys` from telling them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

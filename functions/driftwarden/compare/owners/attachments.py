@@ -4,8 +4,6 @@ cdkd captures everything that is attached to a resource during a deploy, includi
 Expecting that would hide it, and a revert would restore it after its removal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial

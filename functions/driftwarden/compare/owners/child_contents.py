@@ -4,8 +4,6 @@ A child is attached to a parent resource, as a subscription is to a topic. It is
 service's list response. A value is *hidden* if it is secret or unresolved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 For example, the endpoint `https://example.com/***` of a subscription matches `https://example.com/hook`.
 """
 
-from __future__ import annotations
-
 import glob
 import re
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ declares it: an `AWS::SNS::Subscription`, or a custom resource that calls `Subsc
 parent, for example in `TopicArn`, and have the key that identifies the child.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial

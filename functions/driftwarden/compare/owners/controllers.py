@@ -5,8 +5,6 @@ size of an Auto Scaling group. Comparison and revert both use the updated baseli
 neither reported nor undone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ have the same statements. The answer is unknown if the declaration is hidden (se
 that stack's deploy has failed or is running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Find the resources of other stacks that refer to a resource and can attach something to it."""
 
-from __future__ import annotations
-
 from driftwarden.compare.owners.children import list_parent_names
 from driftwarden.compare.owners.shared_property import EmptyStack
 from driftwarden.core.model import ForeignResource, OtherStacks, ResourceState

@@ -5,8 +5,6 @@ policy, such as a bucket's; and an account-wide setting, such as API Gateway's l
 uncertain, the difference is kept, and its `is_foreign` is unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial

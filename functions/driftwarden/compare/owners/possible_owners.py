@@ -4,8 +4,6 @@ For example, another stack declares an ingress rule whose `GroupId` is hidden (s
 live rule of our group has the same ports and source, its owner is unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 For example, a revert of a security group's rules must not remove the rule that another stack declares.
 """
 
-from __future__ import annotations
-
 from driftwarden.compare.owners.shared_property import SharedProperty
 from driftwarden.core.model import Properties
 from driftwarden.resources.spec.siblings import list_or_empty

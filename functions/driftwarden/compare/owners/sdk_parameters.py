@@ -8,8 +8,6 @@ There are three independent ways to match them:
 A guess can be wrong. `sdk_values.py` decides which ones become expected values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ For example, a CDK `AwsCustomResource` calls `PutRetentionPolicy` with 30 days o
 A live `RetentionInDays` of 30 is then no drift.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

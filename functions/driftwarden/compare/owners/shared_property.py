@@ -4,8 +4,6 @@ For example, stack A has a security group, and stack B adds an ingress rule to i
 `SharedProperty.exclude`, so that B's rule is not drift.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property

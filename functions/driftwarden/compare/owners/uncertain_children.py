@@ -1,7 +1,5 @@
 """Find the live children, such as a topic's subscriptions, whose owner has secret or unresolved values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from driftwarden.compare.owners.child_contents import request_creates_child

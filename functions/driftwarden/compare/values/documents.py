@@ -1,7 +1,5 @@
 """Parse the JSON or YAML documents that properties hold, so that their contents can be compared."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

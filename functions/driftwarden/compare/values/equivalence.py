@@ -8,8 +8,6 @@ A service can rewrite an IAM policy when it stores it. It may fill in an omitted
 ARNs of a REST API, number the statements, or return another name for a principal. None of these is drift.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

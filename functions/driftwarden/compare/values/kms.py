@@ -1,7 +1,5 @@
 """Match KMS key aliases with key ids and ARNs."""
 
-from __future__ import annotations
-
 import re
 
 from driftwarden.core.arns import find_arn

@@ -1,7 +1,5 @@
 """Decide how the strings of a property are compared: exactly, ignoring case, or as a kind such as a URL."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from driftwarden.properties.rules import name_rules

@@ -1,7 +1,5 @@
 """Fits the two values of a change into the JSON of an SNS message. People read its changed fields instead."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

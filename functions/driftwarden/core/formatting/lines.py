@@ -1,7 +1,5 @@
 """Formats property changes as styled terminal lines, with control characters escaped."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final, Literal, TypeAlias

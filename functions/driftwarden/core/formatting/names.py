@@ -1,7 +1,5 @@
 """Formats names, lists of names and counts for use in messages."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterable, Sequence

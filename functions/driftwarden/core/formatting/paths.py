@@ -5,8 +5,6 @@ In a pattern, `*` matches any text within a segment. `\*` and the mask `***` are
 matches only itself.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, overload
 

@@ -1,7 +1,5 @@
 """JSON serialization that accepts any value and produces output that is safe to print."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date

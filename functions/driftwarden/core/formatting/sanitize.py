@@ -4,8 +4,6 @@ Names and values come from AWS and the state bucket. An attacker with write acce
 to inject lines, colours or links into a terminal, log, alert or JSON document.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from typing import Final
 

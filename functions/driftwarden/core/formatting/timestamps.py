@@ -1,7 +1,5 @@
 """The timestamp format of all stored documents, and the one that people read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Truncates names and values for alerts."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Words Pydantic's validation errors for people. No input value is repeated, because it may be a secret."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

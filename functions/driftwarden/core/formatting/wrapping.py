@@ -5,8 +5,6 @@ ID` would revert the whole stack. Commands and links therefore stay on one line,
 terminal then wraps that line, and joins it again when it is copied.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final

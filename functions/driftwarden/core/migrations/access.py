@@ -4,20 +4,19 @@ These functions raise `DamagedError` for content that no release wrote. Any othe
 step. It is not caught, because a "corrupt" object would be replaced.
 """
 
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 from driftwarden.core.formatting.paths import format_path, parse_path
 from driftwarden.core.stacks import SourceKind, StackId
 
 Json: TypeAlias = dict[str, Any]
-T = TypeVar("T")
 
 
 class DamagedError(Exception):
     """An object lacks the structure that its version had."""
 
 
-def read(node: Json, name: str, kind: type[T]) -> T:
+def read[T](node: Json, name: str, kind: type[T]) -> T:
     """Return a field. A missing or null one gives the empty value of its type, such as "" or {}."""
     value = node.get(name)
     if value is None:
@@ -27,7 +26,7 @@ def read(node: Json, name: str, kind: type[T]) -> T:
     return value
 
 
-def read_list(node: Json, name: str, kind: type[T]) -> list[T]:
+def read_list[T](node: Json, name: str, kind: type[T]) -> list[T]:
     """Return a list whose items all have one type."""
     items = read(node, name, list)
     if not all(isinstance(item, kind) for item in items):

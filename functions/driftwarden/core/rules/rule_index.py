@@ -4,19 +4,14 @@
 stacks have resources. Those rules name one logical id.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import Generic, TypeVar
 
 from driftwarden.core.model import ResourceState
 from driftwarden.core.public_ids import to_public_id, to_public_text
 from driftwarden.core.rules.ignore_rules import FileRule
 
-R = TypeVar("R", bound=FileRule)
 
-
-class RuleIndex(Generic[R]):
+class RuleIndex[R: FileRule]:
     """Rules by the logical id that they name. A rule with a pattern or a construct path is always tried."""
 
     def __init__(self, rules: Sequence[R] = ()) -> None:

@@ -7,8 +7,6 @@ still list a role that has trusted another account for two years. Its events are
 finding history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import NamedTuple, TypeAlias
 

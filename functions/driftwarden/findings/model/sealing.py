@@ -4,8 +4,6 @@ A finding's evidence and its author's query have hashes without a key. Scans com
 acceptances and CloudTrail's records, so they must get them back as they were.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable

@@ -5,8 +5,6 @@ rotates a key and an update writes the template's key back, a revoked or leaked 
 update removes an accepted `Deny`, access that the team has closed is open again.
 """
 
-from __future__ import annotations
-
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import ABSENT

@@ -5,8 +5,6 @@ such a hash needs the key and the live value, so it is no migration. Every recor
 about the value changes too.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import replace

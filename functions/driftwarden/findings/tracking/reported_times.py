@@ -1,7 +1,5 @@
 """Recovers when findings were found, after their history was lost."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

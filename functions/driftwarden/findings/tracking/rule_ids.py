@@ -7,8 +7,6 @@ A rule that is a resource of its own gets a new id when a revert restores it. Th
 so a stack update that drops the resource leaves the port open. That sends a notice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import TypeAlias

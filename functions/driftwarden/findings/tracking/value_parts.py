@@ -8,8 +8,6 @@ A part is stored as a sign and a hash. Viewers can read the hash, so that of hid
 finding's key. No hash covers a masked value, or the value of a condition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from itertools import islice, product
 from typing import Any, Final

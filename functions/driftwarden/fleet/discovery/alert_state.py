@@ -1,7 +1,5 @@
 """The problems of a fleet, and what its sender remembers between deliveries."""
 
-from __future__ import annotations
-
 from typing import Literal, Self
 
 from pydantic import Field

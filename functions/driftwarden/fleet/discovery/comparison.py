@@ -8,8 +8,6 @@ The inventory's stacks are its members. A source is one account's CloudFormation
 The result also describes the accounts, state buckets, regions and stacks that discovery could not use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

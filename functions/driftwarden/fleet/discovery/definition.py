@@ -1,7 +1,5 @@
 """The keys of a `[[fleets]]` table that locate stacks, and the state sources that they give."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase
 from itertools import product

@@ -4,8 +4,6 @@ A state source is an account's CloudFormation, or a cdkd state bucket. A stack's
 changes with each deploy.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

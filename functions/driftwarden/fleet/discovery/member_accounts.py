@@ -1,7 +1,5 @@
 """Updates a fleet's list of member accounts. A unit that cannot be listed keeps its earlier accounts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 from itertools import chain

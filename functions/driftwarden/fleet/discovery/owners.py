@@ -1,7 +1,5 @@
 """Stack ownership derived from tags."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from driftwarden.core.model import StackState

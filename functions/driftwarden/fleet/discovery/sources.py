@@ -4,8 +4,6 @@ A state source is an account's CloudFormation, or a state bucket of cdkd. A flee
 tools has six.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 

@@ -8,8 +8,6 @@ Not covered: such a role under another name, a policy that is only its permissio
 `drift --revert`, which has the caller's permissions.
 """
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from typing import Final
 

@@ -4,8 +4,6 @@ In `arn:{p}:lambda:{r}:{a}:function:{}`, the placeholders are the partition, the
 name. The kind of that ARN is `function`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ The format `arn:aws:iam::111122223333:role/{}` has the kind `role` and one place
 is its physical id. For an inline policy, the names are those in its `Roles`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

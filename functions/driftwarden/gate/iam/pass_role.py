@@ -3,8 +3,6 @@
 Source: each service's user guide. The principal is the lowercase service name unless listed here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ The check uses the settings that the role's policy was generated from. It cannot
 policies, permissions boundaries or resource policies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property

@@ -13,8 +13,6 @@ The first source that gives an ARN is used:
 4. `*`, except for an IAM action or a physical id with a wildcard, which get no grant.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

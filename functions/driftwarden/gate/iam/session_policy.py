@@ -5,8 +5,6 @@ so these policies can only restrict. If a resource's ARN cannot be derived from 
 allowed on `*` and only the role limits it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Adds the next steps to the explanation of a request for which nothing can be written."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from driftwarden.core.advice import format_cli_command

@@ -1,7 +1,5 @@
 """Fits gate notifications into an SNS message."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable
 from typing import Final

@@ -1,7 +1,5 @@
 """The gate's short emails, and the parts that all its emails share. Each renders a JSON payload."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

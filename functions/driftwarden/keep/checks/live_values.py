@@ -1,7 +1,5 @@
 """Check that a resource in a patched template declares its live values, by comparing as a scan does."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The file is resolved for an imaginary second stack, with another name, account, 
 stack's queue ARN appears there after the patch, the patch has written that ARN as a literal.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ For example, SAM's `AutoPublishAlias` points an alias at each new version. With 
 template, no later release would reach its callers.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.difference import Difference

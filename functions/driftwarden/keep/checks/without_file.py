@@ -4,8 +4,6 @@ The advice must be as safe as a patch. For example, "set BillingMode to PROVISIO
 deploy, because the table then needs a `ProvisionedThroughput` too.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

@@ -8,8 +8,6 @@ Suppose that `DelaySeconds` must change from 1 to 9. What is edited depends on i
     !FindInMap [Stages, prod, Delay]    that entry of `Mappings`
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

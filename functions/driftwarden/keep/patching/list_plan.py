@@ -3,8 +3,6 @@
 To turn `[a, b]` into `[b, a]`, `a` is kept, `b` is removed, and `b` is inserted again before `a`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ Each reference needs a successor of its type. `${OldBucket}/*` may become `${New
 may not become `${Cluster}:7`, which is a fixed revision of the task definition.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, Final
 

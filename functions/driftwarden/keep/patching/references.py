@@ -4,8 +4,6 @@ AWS returns literals, which are right for only one stack of the file. For exampl
 `arn:aws:s3:::shop-files-1a2b3c/*` is written as `!Sub "${Files.Arn}/*"`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

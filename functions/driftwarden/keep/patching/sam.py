@@ -4,8 +4,6 @@ A scan sees the generated resources, but the file has the SAM resources. For exa
 `ManagedPolicyArns` in the generated `OrderRole` is written into the `Policies` of the function `Order`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 

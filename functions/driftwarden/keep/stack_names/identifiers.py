@@ -4,8 +4,6 @@ Examples are the account id, a parameter's value and a queue's ARN. If a patch w
 queue as a literal, the test stack would use that queue too. So it writes `!GetAtt Queue.Arn`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ There, `!Ref Stage` is `SecondStage` and the account is 999999999999. If the rea
 appears in a resource, the file has it as a literal. `checks/other_stacks.py` refuses a patch that adds one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

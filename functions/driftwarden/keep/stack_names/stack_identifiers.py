@@ -4,8 +4,6 @@ Some texts come from outside, such as the region and the parameter values. Each 
 gives it, so that a patch can write `!Ref Stage` in place of `production`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import suppress

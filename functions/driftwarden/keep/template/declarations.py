@@ -7,8 +7,6 @@ A change from `30` to `60` is certain. A change from a masked secret to `abc` is
 secret could be `abc`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ The first draft is the file as it is, and each patch makes a new one. Comparing 
 patch changes, such as a second queue that uses the same parameter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property

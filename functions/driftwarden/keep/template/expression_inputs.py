@@ -1,7 +1,5 @@
 """List what a template expression reads: `Queue.Arn` and `Stage` for `!Sub "${Queue.Arn}/${Stage}"`."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.property_paths import iter_fields, iter_strings

@@ -4,8 +4,6 @@ The ARN of a replaced queue certainly changes, so it is `NEW_VALUE`. If the queu
 ARN is a token from `mark_undetermined`.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable

@@ -1,7 +1,5 @@
 """List everything on which the value of a template expression depends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -8,8 +8,6 @@ YAML's flow style has brackets, as in `[a, b]` and all JSON. Its block style has
 map or a list.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field

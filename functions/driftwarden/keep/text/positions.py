@@ -3,8 +3,6 @@
 The positions come from PyYAML's events. Its `compose` has the same ones, but omits those of aliases.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

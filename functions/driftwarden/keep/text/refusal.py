@@ -1,7 +1,5 @@
 """Why an edit is not written into a template."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from driftwarden.core.errors import DriftwardenError

@@ -4,8 +4,6 @@ The terms are YAML's. Flow style has brackets, as in `[a, b]` and all JSON. Bloc
 member, which is an entry of a map or an element of a list. The short form of `{Ref: Queue}` is `!Ref Queue`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

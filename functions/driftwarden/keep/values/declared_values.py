@@ -1,7 +1,5 @@
 """Convert a value that AWS returns into one that a template may declare."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

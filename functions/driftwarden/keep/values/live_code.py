@@ -1,7 +1,5 @@
 """Check whether a new template deploys the code that a Lambda function is running now."""
 
-from __future__ import annotations
-
 import io
 import zlib
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 If the file has `Action: [b, a]` and AWS returns `[a, b, c]`, the result is `[b, a, c]`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

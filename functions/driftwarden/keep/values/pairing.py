@@ -4,8 +4,6 @@ For example, a policy statement that gained an action is paired with its old ver
 line to it, and keeps its references and comments.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ A live value cannot simply be copied. It can have read-only fields or another or
 have to change with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

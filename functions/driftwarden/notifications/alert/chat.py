@@ -6,8 +6,6 @@ code block, and the commands are its next steps. The schema and length limits ar
 in the service's Administrator Guide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ JSON's `revertRequest`, which programs read. A person pastes the email's input a
 so that input reverts only the grant. The stack's page has the other inputs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from driftwarden.core.formatting.names import format_count

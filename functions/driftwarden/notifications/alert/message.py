@@ -5,8 +5,6 @@ table was deleted (Orders), 2 more`, a very long stack name is shortened in its 
 enough, `(Orders)` is dropped, and then `2 more`. The approval gate's messages use this module too.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

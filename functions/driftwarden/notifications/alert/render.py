@@ -4,8 +4,6 @@ One message serves every kind of subscriber. For example, Alice gets the plain t
 queue gets the JSON body, but only if its filter policy matches the attribute `severity = critical`.
 """
 
-from __future__ import annotations
-
 from driftwarden.notifications.alert.message import Alert
 from driftwarden.notifications.alert.model import AlertDocument
 from driftwarden.notifications.alert.text import format_alert_text

@@ -84,7 +84,7 @@ class DigestState(VersionedModel):
         """Return a recipient's log, which is empty before its first digest."""
         return self.recipients.get(name, RecipientLog())
 
-    def update_recipient(self, name: str, **fields: object) -> "DigestState":
+    def update_recipient(self, name: str, **fields: object) -> DigestState:
         """Return a copy of the state in which these fields of one recipient's `RecipientLog` are replaced."""
         log = self.get_recipient(name).model_copy(update=fields)
         return self.model_copy(update={"recipients": self.recipients | {name: log}})

@@ -5,8 +5,6 @@ for each route. A cause names neither the stack nor the value, so all 200 have t
 one message.
 """
 
-from __future__ import annotations
-
 import hashlib
 from datetime import timedelta
 from functools import lru_cache, partial

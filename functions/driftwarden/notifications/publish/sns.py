@@ -8,8 +8,6 @@ Requests are retried, because a duplicate alert is better than a lost one. Encry
 own settings.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

@@ -9,8 +9,6 @@ A tracked finding is the history's entry for a finding. A scan-health finding st
 incomplete scan, and has no resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias

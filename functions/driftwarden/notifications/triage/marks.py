@@ -5,8 +5,6 @@ say whose repeats will go to the digest. The job's second edit gets the reason w
 `driftwarden explain` shows later.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import takewhile
 

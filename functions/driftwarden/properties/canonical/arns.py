@@ -1,7 +1,5 @@
 """Match ARNs with equivalent names and ids in the stack's account and region."""
 
-from __future__ import annotations
-
 import re
 
 from driftwarden.core.arns import find_arn, get_root_account

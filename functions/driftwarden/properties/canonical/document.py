@@ -1,7 +1,5 @@
 """Parse JSON and YAML documents stored as strings."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final

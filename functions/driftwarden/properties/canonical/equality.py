@@ -1,7 +1,5 @@
 """Compare two values that are already in canonical form."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

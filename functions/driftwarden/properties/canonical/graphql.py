@@ -5,8 +5,6 @@ merged into its type, and default root type names need no `schema` block (GraphQ
 System").
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ equals `{"AWS": "*"}`.
 UNKNOWN is a template value that could not be resolved. Two of them may differ, so they are never merged.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

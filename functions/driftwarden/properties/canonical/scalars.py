@@ -1,7 +1,5 @@
 """Compare numbers and booleans with their string forms: 5 equals "5", but 7 does not equal "007"."""
 
-from __future__ import annotations
-
 import re
 import struct
 from decimal import Decimal, InvalidOperation

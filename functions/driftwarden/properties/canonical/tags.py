@@ -1,7 +1,5 @@
 """Canonical form of tag lists and tag maps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Canonical forms of strings such as versions, schedules, task sizes and timestamps."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 

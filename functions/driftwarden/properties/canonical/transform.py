@@ -1,7 +1,5 @@
 """Evaluate the registry schema's `propertyTransform` JSONata, which gives a declared value's stored form."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Mapping
 from functools import cache, lru_cache

@@ -1,7 +1,5 @@
 """Recognize blocks of settings that are empty or turned off, such as `{"Status": "Disabled"}`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Look up which values of a resource only work together, as its type declares."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ The last segment of an element's path is its key, such as `Tags.team` or `Polici
 value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

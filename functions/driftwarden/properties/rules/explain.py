@@ -6,8 +6,6 @@ Nothing is recorded outside `record_decisions`. Rules call other rules. If the o
 decisions of the inner ones are discarded. `scan/decisions.py` turns the remaining decisions into output.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -15,7 +13,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import wraps
 from itertools import product
-from typing import Any, Final, ParamSpec, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.model import PropertyPath, SecretText
@@ -24,7 +22,6 @@ from driftwarden.core.unknown_values import contains_unknown
 from driftwarden.properties.rules.properties import PropertyContext
 from driftwarden.resources.spec.siblings import list_or_empty
 
-P = ParamSpec("P")
 ElementCheck: TypeAlias = Callable[[PropertyContext, Any, Any], bool]
 
 
@@ -112,12 +109,12 @@ def record_removed(path: PropertyPath, live: object, remaining: object, rule: st
             decisions.append(PathDecision((*path, index), Verdict.EXPLAINED, rule))
 
 
-def discard_decisions_if_false(predicate: Callable[P, bool]) -> Callable[P, bool]:
+def discard_decisions_if_false[**P](predicate: Callable[P, bool]) -> Callable[P, bool]:
     """Decorate a predicate so that the decisions of the rules that it calls count only if it is true."""
     return _record_if_true(predicate, lambda inner, _args: inner)
 
 
-def trace_rule(
+def trace_rule[**P](
     rule: str, verdict: Verdict = Verdict.EXPLAINED, *, covers_nested: bool = True
 ) -> Callable[[Callable[P, bool]], Callable[P, bool]]:
     """Decorate a comparison predicate so that a match is recorded as a decision.
@@ -142,7 +139,7 @@ def trace_rule(
     return decorate
 
 
-def _record_if_true(
+def _record_if_true[**P](
     predicate: Callable[P, bool],
     build_decisions: Callable[[list[PathDecision], Sequence[Any]], list[PathDecision]],
 ) -> Callable[P, bool]:

@@ -1,7 +1,5 @@
 """Comparison rules based on property names, for cases where the registry schema is incomplete or wrong."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,18 +1,13 @@
 """An index of the items that belong to property paths."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from typing import Generic, TypeVar
 
 from driftwarden.core.model import PropertyPath
 from driftwarden.resources.registry import find_parent_type
 
-T = TypeVar("T")
 
-
-class PathIndex(Generic[T]):
+class PathIndex[T]:
     """Finds the items of a resource that are at, above or below a path, without searching all of them.
 
     A search for `Environment.Variables` finds the items at `Environment` and at each variable too.

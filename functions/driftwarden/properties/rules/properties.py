@@ -7,8 +7,6 @@ Rules come from Driftwarden's hand-written `spec`, the registry schema (`shape`)
 (`name_rules`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, reduce
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Collect the comparison rules of a resource type from its registry schema and its declaration."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache

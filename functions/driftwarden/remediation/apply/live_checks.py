@@ -6,8 +6,6 @@ acceptance, an ignore rule or another stack's declaration now covers the live va
 has 9. This module compares the values themselves, and so answers "not reverted".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -12,8 +12,6 @@ An item is skipped in two cases:
    unresolved reference instead of the real value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

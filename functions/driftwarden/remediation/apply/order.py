@@ -5,23 +5,17 @@ on its role. If both have drifted, the role is reverted first, so that it has it
 time the function is updated. An unrelated queue is reverted in parallel.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import TypeVar
 
 from driftwarden.core.model import ResourceState
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.remediation.model.items import ItemKey
 from driftwarden.resources.registry import find_recreation
-
-J = TypeVar("J")
-R = TypeVar("R")
 
 
 def add_revert_dependencies(
@@ -102,7 +96,7 @@ def _find_transitive_dependencies(name: str, records: Mapping[str, ResourceState
     return dependencies
 
 
-def run_in_dependency_order(
+def run_in_dependency_order[J, R](
     jobs: Mapping[str, J],
     dependencies: Mapping[str, frozenset[str]],
     work: Callable[[J], R],

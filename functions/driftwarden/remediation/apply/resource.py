@@ -9,8 +9,6 @@ value. A removal is blocked if the value that it may have replaced could not be 
 added policy if restoring its deleted policy has failed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from driftwarden.core.formatting.paths import format_path

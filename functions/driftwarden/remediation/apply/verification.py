@@ -6,8 +6,6 @@ is neither the old nor the new value, waiting will not help: the write is "contr
 was not written has changed, that is reported as a side effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ revert. The old state would not mask that variable, so the result is FAILED and 
 If nothing was sent by then, the job is postponed instead, and the gate leaves it to its retry.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable

@@ -4,8 +4,6 @@ For example, a queue's revert is `reverted` once a read returns the expected val
 if it was skipped because someone edited the queue again after the plan was made.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

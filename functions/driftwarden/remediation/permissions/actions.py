@@ -5,8 +5,6 @@ For example, `list_read_actions(["AWS::SQS::Queue"])` includes `sqs:GetQueueAttr
 read through the Cloud Control API, and also needs the actions that its registry schema lists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

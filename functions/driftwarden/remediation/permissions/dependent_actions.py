@@ -6,8 +6,6 @@ credentials. For example, Lambda encrypts a function's variables with the caller
 drifted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple

@@ -12,8 +12,6 @@ If the revert role lacks access that is certainly needed (`list_required_access`
 change. If it lacks access that may be needed (`list_possible_access`), the plan only warns.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple

@@ -6,8 +6,6 @@ further calls with the caller's credentials. For example, updating a CloudFront 
 opt-in, and so is `iam:PassRole`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final

@@ -5,8 +5,6 @@ closes one source of a security group, and an intruder opens another. Until thei
 like one replaced rule.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ The scan reports such a child as an `Addition`. Its `collection.removal` is eith
 text that says why such children are never removed.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -5,8 +5,6 @@ plan leaves the port closed, and gives the command that names it. The approval g
 limits for a whole stack (`gate/plan_limits.py`).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.selector import ResourceSelector

@@ -5,8 +5,6 @@ from `Tags`, and a `ValueReplacement` sets an undeclared `DelaySeconds` back to 
 values, so they are never stored in a plan.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

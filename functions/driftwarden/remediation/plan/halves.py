@@ -5,8 +5,6 @@ access, so a stack's revert holds that back. To remove the new rule would then l
 held back too. If the new rule opens the port to the internet, it is removed anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Mapping
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ For example, Alice blocks public policies on a website's bucket and deletes its 
 back only by a revert that also lifts the block.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final

@@ -5,8 +5,6 @@ is restored by `PutBucketPolicy`, the same request that updates it. The planner 
 as a resource whose live properties are empty.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.core.model import Outcome

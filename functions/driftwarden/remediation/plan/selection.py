@@ -5,8 +5,6 @@ example, if only a queue's `DelaySeconds` is requested, `select_resources` and `
 to this value without reading AWS again. `PlanIndex` then tells which findings the resulting plan undoes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from dataclasses import replace
 

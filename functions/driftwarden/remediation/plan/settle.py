@@ -6,8 +6,6 @@ revert of its rotation. That failure would also skip the write of the key's poli
 in the plan, and the policy is still restored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final, TypeAlias

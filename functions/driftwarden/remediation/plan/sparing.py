@@ -7,8 +7,6 @@ The plan stores the spared positions. Whatever plans an approved revert again ta
 from CloudTrail, so that exactly the approved policy is written.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Final, TypeAlias

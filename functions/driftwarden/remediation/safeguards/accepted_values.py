@@ -6,8 +6,6 @@ An acceptance only selects among the live statements. It never supplies a value.
 pins a policy counts as an acceptance.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ For example, lowering a queue's `MessageRetentionPeriod` deletes older messages,
 module evaluates those declarations against the live properties and those that the revert would write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from driftwarden.core.formatting.paths import format_path

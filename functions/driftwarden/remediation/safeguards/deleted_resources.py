@@ -5,8 +5,6 @@ Restoring the declared policy would replace a working reference with a broken re
 must be recreated first.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from driftwarden.core.difference import Difference

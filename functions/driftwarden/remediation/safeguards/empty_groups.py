@@ -5,8 +5,6 @@ template still forwards to the blue group, which is empty, so that revert is ref
 empty on purpose, so the plan only warns.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from botocore.exceptions import BotoCoreError, ClientError

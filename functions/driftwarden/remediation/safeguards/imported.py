@@ -8,8 +8,6 @@ missing, and a revert would attach it with Driftwarden's permissions. Such a wri
 the stack's events show that CloudFormation really applied the value.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

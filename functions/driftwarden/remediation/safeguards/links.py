@@ -8,8 +8,6 @@ An IAM policy also has the links of its roles, because the CDK declares a role's
 policy resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import cache
 from typing import Any, Final

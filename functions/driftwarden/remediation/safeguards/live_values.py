@@ -6,8 +6,6 @@ application running. Detaching her policy would cause an outage, so that removal
 As in `plan/halves.py`, a critical value does not count as a replacement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

@@ -4,8 +4,6 @@ A bulk revert selects a whole stack or resource, so the user may not have looked
 it keeps a `Deny` statement that was added to a role. To remove the statement, the user selects its own path.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from driftwarden.core.severity import SeverityLevel

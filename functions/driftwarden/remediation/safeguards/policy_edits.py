@@ -5,8 +5,6 @@ finding, but its revert can write the policy with Priya's statement. As with an 
 selects among the live and the expected statements, and never supplies a value.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ which a revert would undo. These checks use only the resource type's declaration
 The code that builds the requests has further checks, which run in `write/dry_run.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any

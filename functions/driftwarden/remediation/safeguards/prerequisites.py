@@ -4,8 +4,6 @@ For example, an intruder adds a layer to a function, and a responder disables th
 layer cannot be removed, the same revert must not enable the schedule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from driftwarden.core.grouping import group_by

@@ -7,8 +7,6 @@ so `fix` stays. `replacements.py` finds these pairs, and this module tracks them
 In the same way, a write that reopens access or restarts something waits for its `prerequisites.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import TypeAlias
 

@@ -6,8 +6,6 @@ refused if another stack declares the live value, and gets a warning if another 
 It also gets a warning that names the stacks that could not be read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ For example, SSH from the office is missing. SSH from another address range may 
 that rule could lock everyone out. HTTPS from that range is another rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 

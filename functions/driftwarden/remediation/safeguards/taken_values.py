@@ -4,8 +4,6 @@ For example, two listener rules have swapped their priorities. A revert writes o
 would reject either write as a duplicate. Refusing it in the plan tells the user before the approval.
 """
 
-from __future__ import annotations
-
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ResourceState

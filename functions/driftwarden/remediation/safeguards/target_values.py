@@ -11,8 +11,6 @@ For example, an undeclared `DelaySeconds` of 9 goes back to 5 if the snapshot re
 without a target is removed. A policy also keeps the edits that the revert spares (`policy_edits.py`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.core.difference import Difference

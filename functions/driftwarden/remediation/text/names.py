@@ -3,8 +3,6 @@
 Control characters are escaped, so that a name from AWS cannot change what the terminal shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

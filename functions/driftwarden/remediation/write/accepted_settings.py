@@ -3,8 +3,6 @@
 For example, a queue's KMS key was accepted. To turn SQS-managed encryption on again would remove that key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.core.findings import SuppressionKind

@@ -5,8 +5,6 @@ The first of these that exists is written: the accepted value, the declared one,
 default. Responders write acceptances and scanners write snapshots, so those values must be trusted ones.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from driftwarden.core.advice import DEPLOY_CHANGE

@@ -6,8 +6,6 @@ queue, `map_request_fields` returns every property that the call can set, with i
 the function that converts its value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

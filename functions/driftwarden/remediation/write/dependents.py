@@ -6,8 +6,6 @@ revert of `StorageType` must drop the throughput too. The resource type declares
 `Dependency`. Each resulting change is a `Dependent`, which the plan shows with the item that causes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -8,8 +8,6 @@ of the path `A` gives `{A: 1, B: 9}`.
 A value that is equivalent to the expected value keeps its live spelling. Nothing is read from AWS.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace

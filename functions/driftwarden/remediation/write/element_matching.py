@@ -6,8 +6,6 @@ and AWS returns `[team, env]`: the tag `team` is matched by its key. An element 
 its content, or else by its position if both lists have the same length.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from itertools import islice

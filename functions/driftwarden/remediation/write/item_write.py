@@ -6,8 +6,6 @@ example, an update restores a queue's `DelaySeconds` and shortens its `MessageRe
 own `ItemWrite`, and only the second item warns that messages are deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -5,8 +5,6 @@ should have the managed policies A and B, and has B and C. A is attached at once
 only returned, so that the caller can first restore the role's other lists, such as its inline policies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

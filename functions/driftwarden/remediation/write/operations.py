@@ -5,8 +5,6 @@ attributes of a resource have drifted. SQS takes both in one `SetQueueAttributes
 `SetTopicAttributes` request for each. API Gateway takes a list of `patchOperations`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field

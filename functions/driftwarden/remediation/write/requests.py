@@ -5,8 +5,6 @@ parameters `{"QueueUrl": url}` and the values `{"Attributes.DelaySeconds": "1"}`
 `{"QueueUrl": url, "Attributes": {"DelaySeconds": "1"}}`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ request. Before the write, `find_plan_mismatch` checks that only `team` would ch
 `find_side_effects` reports anything else that did change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any

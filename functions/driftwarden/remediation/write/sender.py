@@ -5,8 +5,6 @@ an error that proves that it had no effect. For example, `SetQueueAttributes` is
 error. After a connection timeout it is not, and the result says that it may or may not have taken effect.
 """
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Callable, Mapping

@@ -7,8 +7,6 @@ If the request had the mask `***` in place of a secret, `call` would refuse to s
 A type's "main call" is the request that reads the resource itself, such as `GetQueueAttributes`.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

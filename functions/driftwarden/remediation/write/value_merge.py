@@ -9,8 +9,6 @@ everything that AWS returned after the last stack update, so an extra key is dri
 omits AWS's defaults, so an extra key may be a default and is usually kept.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

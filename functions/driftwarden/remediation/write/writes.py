@@ -8,8 +8,6 @@ A resource type declares four kinds of write: a `Write` calls one operation, a `
 elements, a `TagWrite` sets and removes tags, and a `CustomWrite` runs a function.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial

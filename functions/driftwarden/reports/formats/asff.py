@@ -1,7 +1,5 @@
 """AWS Security Finding Format (ASFF) output for Security Hub."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """CSV (RFC 4180) output, protected against formula injection."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -4,8 +4,6 @@ Nothing is copied from a report. Each word comes from our code, a bundled schema
 name, id, key or value that a user chose cannot appear.
 """
 
-from __future__ import annotations
-
 import platform
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

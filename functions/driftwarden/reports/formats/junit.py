@@ -3,8 +3,6 @@
 Drift is a failure, and a gap that the user can clear is an error. A case with other gaps is skipped.
 """
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator, Sequence
 from typing import Final

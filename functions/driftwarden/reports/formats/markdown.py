@@ -1,7 +1,5 @@
 """Markdown output for pull request comments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """Open Cybersecurity Schema Framework 1.5.0: detection findings (2004)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 

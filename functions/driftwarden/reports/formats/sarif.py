@@ -1,7 +1,5 @@
 """OASIS SARIF 2.1.0 output, within the limits of GitHub code scanning."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote

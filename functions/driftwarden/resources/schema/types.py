@@ -1,7 +1,5 @@
 """Models for the CloudFormation registry schema of a resource type."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import date

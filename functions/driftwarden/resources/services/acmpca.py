@@ -1,7 +1,5 @@
 """AWS Private CA."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.attached_policies import RESOURCE_SHARE, build_policy_collection
 from driftwarden.resources.spec.children import ParentType
 from driftwarden.resources.spec.reads import Call

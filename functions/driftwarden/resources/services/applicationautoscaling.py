@@ -4,8 +4,6 @@ A scalable target lets AWS change a number of another resource, such as the task
 live number within one of the ranges that `scaled_by` finds is not drift.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """AWS Backup."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Amazon Keyspaces (for Apache Cassandra)."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.spec.prop import Prop

@@ -1,7 +1,5 @@
 """AWS CloudFormation's own resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import Properties

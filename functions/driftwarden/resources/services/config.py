@@ -1,7 +1,5 @@
 """AWS Config."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Amazon Data Lifecycle Manager."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import ABSENT

@@ -1,7 +1,5 @@
 """Amazon ECR."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """AWS Elastic Beanstalk."""
 
-from __future__ import annotations
-
 import re
 
 from driftwarden.core.model import UNKNOWN

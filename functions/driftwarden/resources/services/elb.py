@@ -1,7 +1,5 @@
 """Elastic Load Balancing, Classic Load Balancers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

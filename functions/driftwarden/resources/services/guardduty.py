@@ -1,7 +1,5 @@
 """Amazon GuardDuty."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.keyed_lists import index_by

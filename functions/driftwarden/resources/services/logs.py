@@ -1,7 +1,5 @@
 """Amazon CloudWatch Logs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState

@@ -1,7 +1,5 @@
 """Amazon Managed Streaming for Apache Kafka."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import Properties, ResourceState
 from driftwarden.resources.services.applicationautoscaling import scaled_by
 from driftwarden.resources.spec.prop import Prop

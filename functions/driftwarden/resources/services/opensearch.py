@@ -1,7 +1,5 @@
 """Amazon OpenSearch Service."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import UNKNOWN, Properties

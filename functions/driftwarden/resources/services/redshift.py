@@ -1,7 +1,5 @@
 """Amazon Redshift."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Amazon S3 Express One Zone."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

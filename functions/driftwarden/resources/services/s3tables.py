@@ -1,7 +1,5 @@
 """Amazon S3 Tables."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final

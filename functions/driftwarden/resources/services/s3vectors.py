@@ -1,7 +1,5 @@
 """Amazon S3 Vectors."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT

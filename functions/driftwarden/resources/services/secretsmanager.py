@@ -1,7 +1,5 @@
 """AWS Secrets Manager. Only metadata is read, never a secret's value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """AWS Cloud Map."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.resources.cloud_control import CLOUD_CONTROL_WRITE

@@ -1,7 +1,5 @@
 """AWS Step Functions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Declares which other resources set a watched field, as an association does for a route table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Declaration of requests that read many resources."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum

@@ -3,8 +3,6 @@
 Cite service documentation as text: `"PutRule reference"` means that entry in the service's API reference.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 TERRAFORM: Final = "Terraform's AWS provider also treats the list as unordered"

@@ -1,7 +1,5 @@
 """Comparison modes that a property can declare."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import TypeAlias

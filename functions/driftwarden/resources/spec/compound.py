@@ -4,8 +4,6 @@ They are compared one by one. Their differences are then combined into one (see 
 that nobody can accept or revert half of an edit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

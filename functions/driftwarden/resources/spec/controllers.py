@@ -4,8 +4,6 @@ Such a change is not drift. For example, RDS upgrades `EngineVersion` from 16.3 
 `AutoMinorVersionUpgrade` is on. The property's `controlled_by` rule then returns 16.4 as the expected value.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

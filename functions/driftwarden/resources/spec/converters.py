@@ -4,8 +4,6 @@
 a property to a request value. Calling a converter reads. A composed converter can write if all its parts can.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Recognize deleted resources that AWS still describes."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from functools import cache

@@ -3,8 +3,6 @@
 For example, only a gp3 volume has a `Throughput`. A revert of `VolumeType` to gp2 must also remove it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass
 from typing import Any

@@ -5,8 +5,6 @@ A scan replaces them with the values that they define before it compares (see `s
 For example, the `Body` of a REST API becomes its `Name` (a target) and its `DefinedMethods` (children).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol

@@ -1,7 +1,5 @@
 """Declarations of the steps without which a reverted value does not take effect."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import KW_ONLY, dataclass

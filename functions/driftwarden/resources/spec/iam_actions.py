@@ -3,8 +3,6 @@
 Most actions are `service:Operation`. This module lists the exceptions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 # Shared `Prop.dependent_actions`. Sources: the update handlers in the registry schemas, and the user guides.

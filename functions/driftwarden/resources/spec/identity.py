@@ -5,8 +5,6 @@ A pattern is text with placeholders, or a function of the `DeployedResource`. Th
 `{account}` and `{suffix}` (the partition's domain). `{props.Path=/}` has a default if `Path` is undeclared.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

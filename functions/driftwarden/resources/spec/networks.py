@@ -1,7 +1,5 @@
 """Normalize IP protocols and addresses to the form that EC2 stores."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import Final

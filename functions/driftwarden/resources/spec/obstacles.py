@@ -4,8 +4,6 @@ For example, API Gateway does not delete an authorizer that a route uses. A `Wri
 resource, so it would also refuse the plan that reverts the route first.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from driftwarden.core.model import PropertyPath

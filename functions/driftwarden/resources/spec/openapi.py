@@ -7,8 +7,6 @@ Sources: API Gateway Developer Guide, "OpenAPI extensions", and the responses th
 `test_apigateway_import` recorded from AWS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit

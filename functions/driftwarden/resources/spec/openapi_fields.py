@@ -7,8 +7,6 @@ A definition can contain anything, so the `as_*` functions check each part. `get
 that fails with an unknown value: a marker string that a scan reports as not compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 

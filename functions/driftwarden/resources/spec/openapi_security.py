@@ -4,8 +4,6 @@ A definition names security schemes, to which its operations refer. A scheme def
 authorization or an API key. `format_unknown` marks a value that a scan reports as not compared.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import Properties

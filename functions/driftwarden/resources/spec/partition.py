@@ -1,7 +1,5 @@
 """AWS partition lookup for building ARNs."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _PARTITION_BY_PREFIX: Final = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}

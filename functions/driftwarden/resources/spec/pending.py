@@ -4,8 +4,6 @@ For example, RDS returns the old `DBInstanceClass` until the maintenance window,
 `PendingModifiedValues`. `scan/resource/pending.py` compares these pending values with the template.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

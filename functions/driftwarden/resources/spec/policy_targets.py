@@ -3,8 +3,6 @@
 For example, an `AWS::SQS::QueuePolicy` can name two queues, and someone can edit either queue's copy.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 `ReadContext` and `UpdateContext` implement them in higher layers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Add to a list that may have reached its quota."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from driftwarden.core.errors import UpdateFailed

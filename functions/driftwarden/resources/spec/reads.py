@@ -1,7 +1,5 @@
 """Declares the API calls that read a resource. `types.py` explains paths and placeholders."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Any

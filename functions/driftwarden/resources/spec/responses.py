@@ -1,7 +1,5 @@
 """Path lookup in API responses, and errors for missing resources."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The API calls that a stack makes with CDK's `AwsCustomResource`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

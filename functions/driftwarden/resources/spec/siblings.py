@@ -4,8 +4,6 @@ Such a resource is a sibling. For example, an `AWS::IAM::Policy` owns one elemen
 a scalable target gives the range of a service's `DesiredCount`.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Sort the lists that readers return, ignoring case."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

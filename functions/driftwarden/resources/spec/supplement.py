@@ -1,7 +1,5 @@
 """Read the properties that are write-only for Cloud Control from a service's API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tag reads: for one resource, and in batches through the Resource Groups Tagging API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

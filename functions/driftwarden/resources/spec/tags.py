@@ -1,7 +1,5 @@
 """Recognition of tag properties and AWS-managed tag keys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Facts about a type's Cloud Control update handler that its registry schema does not state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias

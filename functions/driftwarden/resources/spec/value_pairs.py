@@ -4,8 +4,6 @@ For example, another stack declares a function URL with `AuthType: AWS_IAM`. `pa
 the pair ("AWS_IAM", "NONE") after someone opens that URL, so the declaration no longer explains it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ For another kind, AWS may return a stale value or a default, which is not read. 
 property for such a kind, AWS either stores it, and then it is compared, or discards it, which is no drift.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any

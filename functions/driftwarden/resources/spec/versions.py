@@ -1,7 +1,5 @@
 """Compare version numbers, to recognize the upgrades that AWS makes by itself."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

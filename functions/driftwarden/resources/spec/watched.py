@@ -5,8 +5,6 @@ compares such a watched field with its snapshot. The rules in `severity/rules/` 
 field's name. It is never reverted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Data classes that declare how a resource is updated. See `types.py` for paths and placeholders."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum, auto

@@ -6,8 +6,6 @@ alert would list both statements under the intruder's name, and the revert would
 makes the accepted policy the expected value, so that only the grant is reported and reverted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

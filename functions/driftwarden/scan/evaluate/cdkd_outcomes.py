@@ -4,8 +4,6 @@ For example, a function had no reserved concurrency when cdkd captured it, and h
 undeclared value, which a plain `drift` would otherwise only list. Scanners use none of this.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

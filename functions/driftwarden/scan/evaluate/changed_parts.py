@@ -6,8 +6,6 @@ The real values decide which parts changed, because two masks can hide different
 redacted name and value of a part.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Finds the values that the rule file makes critical, so that no step before the evaluation adopts one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

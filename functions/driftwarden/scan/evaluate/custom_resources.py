@@ -8,8 +8,6 @@ A custom resource can also manage infrastructure of its own, such as the CDK's E
 that, so reports name it. They do not name a helper, such as the custom resource that empties a bucket.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from functools import cached_property

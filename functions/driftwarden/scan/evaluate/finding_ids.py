@@ -8,8 +8,6 @@ without its number, the value and the severity. If the value is masked too, or t
 there is no identity, and the finding cannot be selected by id.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

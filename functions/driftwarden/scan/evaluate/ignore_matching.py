@@ -13,8 +13,6 @@ Terms:
     pins a value: The rule allows only certain values. Hiding such a value may need no message of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

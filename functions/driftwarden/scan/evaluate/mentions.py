@@ -3,8 +3,6 @@
 For example, a custom resource with the property `Target: arn:aws:s3:::logs/*` names the bucket `logs`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

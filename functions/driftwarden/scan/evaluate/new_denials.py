@@ -1,7 +1,5 @@
 """Find the `Deny` statements that a revert would remove, and that no stored scan has seen."""
 
-from __future__ import annotations
-
 from driftwarden.core.findings import Finding
 from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.tracking.value_parts import UNCOUNTED, hash_parts, hash_statements

@@ -4,8 +4,6 @@ The planner can write a value in several ways, such as by unsetting it or by sen
 loses its offer only if the declaration refuses all of them. Nothing is read from AWS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@
 then shows the whole difference from the template, and only a revert uses the pinned statements.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -4,8 +4,6 @@ The order of a list matters only where it matters to the comparison. For example
 of a policy in a changing order (pulumi/pulumi-aws issue 1338), whereas a function's layers have a fixed one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import reduce

@@ -1,15 +1,10 @@
 """Records which rules of the rule file matched, and the warnings about them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
-from typing import TypeVar
 
 from driftwarden.core.advice import join_reasons
 from driftwarden.core.rules.ignore_rules import FileRule, RuleUsage
-
-_Rule = TypeVar("_Rule", bound=FileRule)
 
 
 class RuleLog:
@@ -38,7 +33,7 @@ class RuleLog:
         """Return whether the rule has not expired."""
         return not rule.has_expired(self._today)
 
-    def list_in_force(self, rules: Sequence[_Rule]) -> list[_Rule]:
+    def list_in_force[Rule: FileRule](self, rules: Sequence[Rule]) -> list[Rule]:
         """Return the rules that have not expired."""
         return [rule for rule in rules if self.is_in_force(rule)]
 

@@ -1,7 +1,5 @@
 """Applies the rule file's `[[show]]` entries, which exempt free text from hiding."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import date

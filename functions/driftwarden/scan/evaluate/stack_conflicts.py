@@ -4,8 +4,6 @@ For example, the stack App declares a rule of Network's security group, and some
 Network then sees an undeclared rule. To remove it would delete App's rule instead of restoring it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property

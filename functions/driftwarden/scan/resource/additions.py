@@ -3,8 +3,6 @@
 A collection is one kind of child. A child's definition is the value that a report shows for it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ expected one if its files match. A stored check is reused until the template's `
 If the code was not compared, a gap says why, and what the user can do.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@
 compared. Between the two, the scanner settles the differences that need another request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Handles the reads that a scan abridges to save requests, such as a function's versions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 

@@ -8,8 +8,6 @@ from such an output, we may have read another resource. The read is then used on
 either nothing differs or the id is unique.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -9,8 +9,6 @@ Terms:
     children: The other things that it creates, such as the routes of an API.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias

@@ -11,8 +11,6 @@ A CloudFormation resource has no capture, so its template is expected. `record.b
 there is one, and otherwise the template.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -4,8 +4,6 @@ If stack B attaches its policy to a role of stack A, the role's extra policy is 
 Someone could edit that policy to give the role more access, so the suppression needs an unchanged document.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final

@@ -8,8 +8,6 @@ A stored value has one of four forms:
 - The mask, for an unknown value, or for a secret if there is no key. It matches any live value.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json

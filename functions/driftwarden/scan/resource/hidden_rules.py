@@ -5,8 +5,6 @@ of those ports. Its stack has its `sgr-` id, so one more request shows which rul
 value is then a finding of the rule's own resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from driftwarden.compare.owners.foreign_values import iter_declarations

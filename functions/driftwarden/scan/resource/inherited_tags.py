@@ -5,8 +5,6 @@ declaration does not show them, but they are no edit. A tag of the declaration o
 precedence, because it is sent with the request that creates the resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final

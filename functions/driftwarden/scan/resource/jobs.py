@@ -1,11 +1,9 @@
 """Run the reads of several stacks concurrently, after the batch requests that they depend on."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 from driftwarden.core.model import ResourceState, StackState
 from driftwarden.core.selector import ResourceSelector
@@ -18,13 +16,11 @@ from driftwarden.read.scheduler import ReadJob
 from driftwarden.resources.skipped import should_read
 from driftwarden.scan.resource.scanner import ResourceScanner
 
-T = TypeVar("T")
-
 ProgressCallback: TypeAlias = Callable[[int, int, str], None]
 """Called after each resource with (finished, total, what the other reads are waiting for or "")."""
 
 
-def scan_resources(
+def scan_resources[T](
     scanners: Sequence[ResourceScanner],
     scan_one: Callable[[ResourceScanner, ResourceState, PrefetchedResponses], T],
     progress: ProgressCallback | None,
@@ -69,7 +65,7 @@ def scan_resources(
     return _run_jobs(scanners[0].access, jobs_by_stack, progress, on_stack_read)
 
 
-def _run_jobs(
+def _run_jobs[T](
     access: ReadAccess,
     jobs_by_stack: Sequence[Sequence[ReadJob[T]]],
     progress: ProgressCallback | None,

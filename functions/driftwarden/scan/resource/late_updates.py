@@ -5,8 +5,6 @@ and cdkd's capture still has 30. A minute later, the live value is 0. That is no
 write 30. cdkd lists such properties in its state (`CaptureNotes`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

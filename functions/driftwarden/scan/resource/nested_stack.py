@@ -5,8 +5,6 @@ updates only the nested stack, for example with `Cidr = 0.0.0.0/0`, changes both
 Only the parent still declares the earlier value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final

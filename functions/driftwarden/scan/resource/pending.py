@@ -7,8 +7,6 @@ class of medium, small is drift.
 A snapshot can show that the live value is an edit all the same (see `scan/snapshots/deploys/pending.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final

@@ -4,8 +4,6 @@ An `AWS::IAM::Policy` with two roles becomes an inline policy in each. Each role
 policy is a copy. Someone can edit one copy alone, so each is compared separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final

@@ -8,8 +8,6 @@ That drift is identified by its repositories and roles, so further releases from
 In any stack, a revision that only a release can explain is named as passed over.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

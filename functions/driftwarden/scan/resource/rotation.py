@@ -4,8 +4,6 @@ A `{{resolve:secretsmanager:...}}` reference copies the secret into the resource
 rotation, that copy differs from the secret although nobody edited the resource, so its severity is low.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.core.difference import Difference

@@ -5,8 +5,6 @@ once. So that `MinSize` does not also drift each night, we make up the resource 
 schedule, and the caller compares again as if the stack had it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

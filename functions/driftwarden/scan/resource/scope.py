@@ -1,7 +1,5 @@
 """What a step of a scan needs to judge a value, without the means to read a resource."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol

@@ -8,8 +8,6 @@ Such a resource is a holder. Those whose state shows a secret are read before th
 afterwards, and only if the report has text that could be a secret (`read_other_holders`).
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ group, whose own declaration marks nothing as secret. If another rule has the sa
 secret one, so the CIDRs of both are masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any

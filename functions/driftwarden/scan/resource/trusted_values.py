@@ -5,8 +5,6 @@ default in our declarations. It may not supply a role ARN or a policy, with whic
 access. Findings and the planner both ask `is_trusted_value`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import zip_longest

@@ -3,8 +3,6 @@
 Without either, the value is removed, unless it holds data.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Track the values that two resources of one parent cannot share, such as a listener rule's priority."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from driftwarden.core.difference import Difference

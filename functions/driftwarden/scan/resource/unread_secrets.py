@@ -4,8 +4,6 @@ A NoEcho value exists only in AWS. Suppose that the read of the function that ha
 has pasted it into a queue's tag. Nothing identifies that copy, so each long text that differs is masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The values of one resource update. A revert adds the requests, and a scan only runs the checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState

@@ -3,8 +3,6 @@
 `resources/spec/watched.py` describes how a type declares its watched fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property

@@ -5,8 +5,6 @@ is announced once (see `findings/health/withheld.py`). The CLI uses the caller's
 exits with 2.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.aws.data_actions import is_data_action

@@ -1,7 +1,5 @@
 """Connects the comparison with a snapshot to AWS."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

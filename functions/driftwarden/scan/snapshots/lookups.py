@@ -1,7 +1,5 @@
 """What the comparison with a snapshot may ask for. Most scans need none of it, so each is lazy."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 

@@ -1,7 +1,5 @@
 """Runs `reconcile` on a memory that was loaded from S3, and keeps the secrets of earlier scans masked."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

@@ -8,8 +8,6 @@ have changed it. For example, a Glue job's `MaxCapacity` differs after an update
 with them, and `effects.operations` are the stack updates in between.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from datetime import timedelta

@@ -5,8 +5,6 @@ For example, a scheduled scan alerts that Alice changed a timeout that the templ
 write snapshots (`store.py`), so Bob's scan never changes what later scans expect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

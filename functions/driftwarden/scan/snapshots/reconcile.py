@@ -3,8 +3,6 @@
 Nothing here or in the modules below loads or saves. What can take a request to AWS is behind `ScanLookups`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 

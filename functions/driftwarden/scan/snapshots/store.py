@@ -11,8 +11,6 @@ Scanners lack s3:ListBucket, so S3 answers AccessDenied for a deleted snapshot t
 announced only after the new snapshot is saved: those conditional writes fail if either object still exists.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

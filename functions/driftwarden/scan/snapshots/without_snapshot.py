@@ -4,8 +4,6 @@ For example, the CLI scans a stack that no scanner watches. It must still compar
 and must not report what a failed stack update left behind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING

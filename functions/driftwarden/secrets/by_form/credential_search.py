@@ -4,8 +4,6 @@ Examples are the value of `DB_PASSWORD`, the argument after `--password` in a co
 URL. Text that contains a JSON document is parsed and searched in the same way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -9,8 +9,6 @@ substring test before a search, such as `"eyJ" in text`, skips most texts cheapl
 the end of a credential, as in a slice.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

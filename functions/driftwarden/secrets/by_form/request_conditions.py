@@ -1,7 +1,5 @@
 """Recognize shared secrets in conditions on HTTP requests, such as a CDN's origin header."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ Each pattern has a `value` group. If it also has a `name` group, the name must i
 repetitions are bounded or possessive, so that matching takes linear time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -5,8 +5,6 @@ text), or one that botocore marks as sensitive. `Environment` is therefore one i
 *Prose* is a position too: a resource's own description or comment, and the payloads in a state machine.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Look up a property's alternate names, so that a secret is masked under all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ The structures can differ: lists are reordered, maps become lists, and JSON stri
 do not align, the enclosing value is masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import reduce

@@ -7,8 +7,6 @@ A placeholder that AWS already stores at the same path may be written back, sinc
 `***`. All others are rejected, even if intentional, because writing a mask would destroy the secret.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

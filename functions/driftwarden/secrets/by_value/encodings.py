@@ -1,7 +1,5 @@
 """Generate the encoded forms in which a secret can appear in other text."""
 
-from __future__ import annotations
-
 import base64
 import html
 import json

@@ -4,8 +4,6 @@ A secret can appear with any mix of escapes (`&eacute;`, `&#xE9;`, `%C3%A9`, JSO
 combinations to enumerate, so the text is unescaped before it is searched.
 """
 
-from __future__ import annotations
-
 import html
 import re
 from bisect import bisect_right

@@ -4,8 +4,6 @@ A scan stores an entry for a secret instead of its value. A later scan can then 
 after it has moved to another property.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from collections import defaultdict

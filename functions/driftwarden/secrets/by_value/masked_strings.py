@@ -6,8 +6,6 @@ have `{"Token": "***", "Stage": "prod"}`, the live value `{"Token": "abc", "Stag
 AWS can reorder a list, so its elements are matched by an identifying field such as `Name`, not by position.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

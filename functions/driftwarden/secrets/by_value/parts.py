@@ -1,7 +1,5 @@
 """Extract secrets from JSON secret values and from strings with interpolated references."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Masks every text that is not known to be public, for when nothing says yet which values are secret."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container, Iterator, Mapping

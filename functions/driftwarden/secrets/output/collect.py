@@ -11,8 +11,6 @@ Terms:
   the texts there, with a reference in place of each secret part.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import product

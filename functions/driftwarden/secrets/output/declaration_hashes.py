@@ -4,8 +4,6 @@ A scan stores a short hash of the declared value, with its credentials masked. I
 another hash, the template has changed there.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from functools import cache, partial

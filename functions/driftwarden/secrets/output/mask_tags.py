@@ -4,8 +4,6 @@ A finding shows a changed password as `*** (#1)` and `*** (#2)`. If the new temp
 its value must be `*** (#2)` too, and any third password is `*** (#3)`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, Final

@@ -4,8 +4,6 @@ For example, someone renames the secret variable `A` to `B`. The template does n
 `A` is missing, every new or changed variable is masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 Rule files and acceptances have pins, because viewers read both, and a CI job must match them without a key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the free text of a finding that a `[[show]]` entry of the rule file publishes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ follows aliases and substitutions. One secret therefore blocks a whole list: con
 safer than storing a secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

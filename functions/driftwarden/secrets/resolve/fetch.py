@@ -1,7 +1,5 @@
 """Fetch values from Secrets Manager and Parameter Store, in batches where possible."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

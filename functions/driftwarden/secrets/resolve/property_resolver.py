@@ -10,8 +10,6 @@ The path of an unresolved value is a gap. It is fixable if its cause is `REFUSED
 read a secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

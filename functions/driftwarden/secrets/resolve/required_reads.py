@@ -4,8 +4,6 @@ A token such as `{{resolve:secretsmanager:db}}` needs no read if it is used only
 compare it with, as in a database's `MasterUserPassword`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

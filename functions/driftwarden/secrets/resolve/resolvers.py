@@ -1,7 +1,5 @@
 """Resolve dynamic references, which are tokens such as `{{resolve:secretsmanager:db}}`, to their values."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ For example, a state machine's `DefinitionSubstitutions` supply the variables of
 returns only the substituted definition, so that is the expected value.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Decode JSON and Base64 (optionally gzipped) embedded in strings, within size limits."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -12,8 +12,6 @@ that contain it cannot be accepted.
 A NoEcho value is the value of a CloudFormation parameter that the template marks as secret.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

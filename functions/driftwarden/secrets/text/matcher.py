@@ -7,8 +7,6 @@ The standard library has no multi-string search. A regular expression would try 
 position, and a C automaton would add a binary dependency for a few hundred strings.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.secrets.text.entropy import MIN_SECRET_LENGTH

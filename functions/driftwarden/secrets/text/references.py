@@ -1,7 +1,5 @@
 """Parse dynamic references (`{{resolve:service:...}}` tokens) and determine their region."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

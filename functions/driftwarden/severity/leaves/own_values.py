@@ -4,8 +4,6 @@ For example, an SSM parameter's `Value` is `{"cohort": "everyone"}`. AWS reads n
 nothing about who has access. In a parameter group's `Parameters`, or in a network policy, they would.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Final

@@ -3,8 +3,6 @@
 A leaf is the change of one innermost value, from `before` (expected) to `after` (live).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Rate the fields whose effect depends on another field of the same list element."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import replace

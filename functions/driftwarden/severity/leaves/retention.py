@@ -1,7 +1,5 @@
 """Recognize a shorter retention period in any resource type."""
 
-from __future__ import annotations
-
 import math
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """Split the names and values of settings into words, and tell switches from keywords and names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 No other severity rule reads an operator's name. Source: IAM User Guide, "Condition operators".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

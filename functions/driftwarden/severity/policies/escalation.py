@@ -4,8 +4,6 @@ A path is a set of actions that together let a principal gain more permissions. 
 separates the paths, and `+` joins the actions of one path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from typing import Final

@@ -1,7 +1,5 @@
 """The reasons for which a revert may undo a responder's containment, such as a closed port."""
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from typing import Final, NamedTuple

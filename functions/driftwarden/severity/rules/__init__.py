@@ -1,7 +1,5 @@
 """Built-in severity rules by category. Among matching rules of equal level, the first is reported."""
 
-from __future__ import annotations
-
 from functools import cache, lru_cache
 from typing import Final
 

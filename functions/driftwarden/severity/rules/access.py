@@ -1,7 +1,5 @@
 """Severity rules for identity and authentication settings. See `grants` for policy documents."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.severity import SeverityLevel

@@ -1,7 +1,5 @@
 """Severity rules for code, runtime configuration, capacity and event routing."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Severity rules for tags and descriptions."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.severity import SeverityLevel

@@ -1,7 +1,5 @@
 """Severity rules for encryption at rest and in transit, keys and certificates."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Severity rules for audit trails, logging, threat detection and alarms."""
 
-from __future__ import annotations
-
 import math
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Severity rules for watched fields, which no template property describes (`resources/spec/watched.py`)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.severity import SeverityLevel

@@ -1,7 +1,5 @@
 """Final check that a state write does not add a secret to the state."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ For example, CloudFormation's `Shop-Jobs-1A2B3C` is `Shop~Jobs`. Its "lineage" i
 root down to it.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What a stack's description says about its revision, and about whether it can be scanned or written."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass, field
 from datetime import datetime

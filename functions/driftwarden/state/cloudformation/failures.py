@@ -6,8 +6,6 @@ some resources with their new properties and others with their old ones. Only th
 A `summary` is the resource's `StackResourceSummary`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import cache

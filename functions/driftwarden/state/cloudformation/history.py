@@ -5,8 +5,6 @@ although one was recorded to set a queue's timeout. No recorded response shows t
 or the properties in those of an import.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Loads a stack's template and resource list, and reads what the template refers to, such as an export."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

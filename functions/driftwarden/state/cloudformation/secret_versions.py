@@ -8,8 +8,6 @@ CloudFormation masks only the stack's own NoEcho parameters. If a parent passes 
 the events have it in plaintext, so each value that the template does not give may be that secret.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from driftwarden.core.errors import StateError

@@ -4,8 +4,6 @@ A scan uses them to tell whether another stack declares something that it found,
 Only the requested and the commonly attached types are resolved. The others are marked `NOT_LOADED`.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Collection

@@ -3,8 +3,6 @@
 A scan asks, for example, for the IAM policies of all stacks except the one that it is scanning.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Collection
 from typing import Final

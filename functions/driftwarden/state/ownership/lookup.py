@@ -4,8 +4,6 @@ cdkd's state bucket has one `StackIndex`, and CloudFormation has one for each re
 only for the types that can reach across regions, such as an IAM policy.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass

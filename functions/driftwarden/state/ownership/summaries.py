@@ -4,8 +4,6 @@ A summary comes from this process's cache, or else from the index that scanners 
 stack was not deployed since. Only the remaining stacks are loaded from AWS.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import time

@@ -3,8 +3,6 @@
 Anyone who can create a stack supplies a template, and nested functions or aliases grow exponentially.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final

@@ -9,8 +9,6 @@ Tokens are text, so `+` combines them. `token + SECRET` is an unknown value that
 A condition is True or False, or a token if it depends on an unknown value.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import cached_property

@@ -5,8 +5,6 @@ ValueUnavailable if they are ambiguous. See the CloudFormation Template Referenc
 reference".
 """
 
-from __future__ import annotations
-
 import base64
 import ipaddress
 import json

@@ -7,8 +7,6 @@ Cloud Control reads by a primary identifier, such as `my-api|prod`. The physical
 parts. The resource's properties supply the others.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What resolving a template needs besides the template."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final

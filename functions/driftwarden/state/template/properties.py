@@ -4,8 +4,6 @@ A value such as a custom resource's attribute does not follow from the template.
 which CloudFormation recorded the resource's properties. Without that event, it stays a placeholder text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

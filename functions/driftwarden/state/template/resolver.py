@@ -5,8 +5,6 @@ as an export. What is still unknown then, such as a custom resource's attribute,
 in which CloudFormation recorded the resource's properties.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ CloudFormation reads the output when it deploys the consuming stack. Unlike an e
 or disappear afterwards (CloudFormation Template Reference, "Fn::GetStackOutput").
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace

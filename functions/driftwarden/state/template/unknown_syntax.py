@@ -4,8 +4,6 @@ For example, Rain replaces `!Rain::Constant Name`, and turns a `Modules` section
 is written, such a file seems to rename or delete resources.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ A "token" is a placeholder text from `format_unknown` for such a part. Because i
 `SECRET`, and `PathCollector` then masks the whole string. `UnknownReasons` has the reason for each token.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The tests run the CLI in this process against moto. docs/reference/cdkd.md lists the exceptions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What current cdkd releases record beside a capture, and what they need in the state after a remediation."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Exit codes, JSON and text of a run without `--accept` or `--revert`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Stack selection and connection flags."""
 
-from __future__ import annotations
-
 import threading
 
 import boto3

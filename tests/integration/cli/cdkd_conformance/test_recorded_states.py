@@ -1,7 +1,5 @@
 """States that cdkd 0.390.2 wrote."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Effects and exit codes of `--accept` and `--revert`."""
 
-from __future__ import annotations
-
 import json
 
 import boto3

@@ -1,7 +1,5 @@
 """Dynamic references, masks and NoEcho parameters. Every run also checks that `SECRET` is not printed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import boto3

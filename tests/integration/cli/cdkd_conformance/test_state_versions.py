@@ -1,7 +1,5 @@
 """What versions 12 to 19 of cdkd's state add, and states that are newer still."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import boto3

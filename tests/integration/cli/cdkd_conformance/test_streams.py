@@ -1,7 +1,5 @@
 """What goes to stdout and stderr, with and without `--json`."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cli.cdkd_account import (

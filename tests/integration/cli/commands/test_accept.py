@@ -1,7 +1,5 @@
 """`accept` and `ignore` with a deployment, through the scanner handler and the CLI."""
 
-from __future__ import annotations
-
 import io
 import json
 from datetime import UTC, datetime, timedelta

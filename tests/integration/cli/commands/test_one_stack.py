@@ -1,7 +1,5 @@
 """`driftwarden scan STACK` and `driftwarden explain STACK` over the results of real scans."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Proposals and scans in a session that has no click context and no terminal."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """One command requests the reverts of several stacks, and one command approves their plans."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

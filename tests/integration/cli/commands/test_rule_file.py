@@ -1,7 +1,5 @@
 """The rule file at run time: exclusions, alert settings, an invalid file, and the commands that edit it."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A rule that `ignore` stores applies only in the account and region of its finding."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from typing import Any

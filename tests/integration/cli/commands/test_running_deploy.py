@@ -1,7 +1,5 @@
 """While a deploy closes port 22, the commands give the same verdict as the scanner."""
 
-from __future__ import annotations
-
 import copy
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`driftwarden status` over the results of real scans."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime

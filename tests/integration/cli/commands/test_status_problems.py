@@ -1,7 +1,5 @@
 """How `status` and its page show failed and incomplete scans."""
 
-from __future__ import annotations
-
 import json
 import re
 

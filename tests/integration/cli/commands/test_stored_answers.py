@@ -1,7 +1,5 @@
 """What commands say to someone who can read only what the scans have stored, and about hidden values."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Output names the bucket whose rules or acceptances suppress a finding."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.cli.output.formats import FORMATS

@@ -1,7 +1,5 @@
 """`status` names a custom resource that manages infrastructure, because no scan compares it."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

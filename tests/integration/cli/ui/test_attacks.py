@@ -1,7 +1,5 @@
 """An intruder cannot fake an unchanged value or one of our commands, or predict the origin of the pages."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,7 +1,5 @@
 """What the page of an edit shows and offers."""
 
-from __future__ import annotations
-
 import shlex
 from datetime import timedelta
 from typing import Any

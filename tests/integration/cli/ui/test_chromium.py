@@ -1,7 +1,5 @@
 """The forms in a real browser, which restores and checks their fields."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

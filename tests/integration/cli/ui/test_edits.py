@@ -1,7 +1,5 @@
 """Accepting, ignoring and withdrawing apply to the values that the person saw, as the commands do."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The history's CSV file stays true when the log is old or damaged, and when CloudTrail is late."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

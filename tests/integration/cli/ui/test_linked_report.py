@@ -1,7 +1,5 @@
 """The report that an alert links: its inputs for the Step Functions console, and its links to AWS."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -1,7 +1,5 @@
 """The overview, a stack and the history, and what every page has."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """A command that names one stack reads no other, and one that names many reads their list once."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 

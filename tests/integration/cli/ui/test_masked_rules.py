@@ -1,7 +1,5 @@
 """No stored rule suppresses anyone's edit of a masked high or critical value, and no output offers one."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What the pages say after someone else has responded to the same edit or request."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

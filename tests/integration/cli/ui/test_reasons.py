@@ -1,7 +1,5 @@
 """A reason is shown as it was typed, and one that is too long gets a plain sentence."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.ui.browser import Browser, open_every_page

@@ -1,7 +1,5 @@
 """A request for a revert applies only to the values that the page showed."""
 
-from __future__ import annotations
-
 import json
 import time
 

@@ -1,7 +1,5 @@
 """That a filtered list has exactly what it says, and helps with a search that cannot work."""
 
-from __future__ import annotations
-
 import csv
 import io
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Several edits of one stack get one revert or one acceptance."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Warnings, lock checks and redaction around a revert."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

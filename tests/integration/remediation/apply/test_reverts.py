@@ -1,7 +1,5 @@
 """Plan execution: failure isolation, verification, locks, interrupts and races."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A plan says before approval which changes the deployed revert role cannot make."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """A policy resource with several targets is read and reverted at each of them."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

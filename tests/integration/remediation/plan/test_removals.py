@@ -1,7 +1,5 @@
 """Undeclared values are removed only if approved and not owned by another resource."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """An added child resource is left out of a bulk revert if something may depend on it."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

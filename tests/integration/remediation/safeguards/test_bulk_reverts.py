@@ -1,7 +1,5 @@
 """A bulk revert keeps what may be in use, and its plan shows approvers what they decide."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The cases in `tests/cases/reverts`: requests that AWS needs, although an emulator accepts others."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.cases.loading import for_each_case

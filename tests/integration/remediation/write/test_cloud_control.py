@@ -1,7 +1,5 @@
 """Cloud Control reverts of types that are read through their service API."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """On moto, a revert changes exactly the fields that its plan shows."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

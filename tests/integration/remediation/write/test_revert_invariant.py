@@ -4,8 +4,6 @@ Properties are generated from the registry schemas. AWS is replaced by a diction
 top-level properties, as most update APIs do. The scan, planner and reverter are real.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import random

@@ -1,7 +1,5 @@
 """A revert changes the selected plan entries and nothing else."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 from typing import Any

@@ -1,7 +1,5 @@
 """A revert of a listener rule checks the targets of the group to which it would move traffic."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

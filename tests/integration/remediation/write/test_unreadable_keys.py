@@ -1,7 +1,5 @@
 """A revert beside a key that AWS never returns keeps the key, or says that it sends the template's."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Reads and reverts of Elastic IP addresses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

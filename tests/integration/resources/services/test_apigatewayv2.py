@@ -1,7 +1,5 @@
 """Reverts of HTTP and WebSocket API resources."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Reverts of AppSync APIs and schemas."""
 
-from __future__ import annotations
-
 from io import BytesIO
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of Auto Scaling groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

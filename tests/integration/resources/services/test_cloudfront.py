@@ -1,7 +1,5 @@
 """Reverts of CloudFront distributions and origin access resources."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of CloudTrail trails."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.reverts.requests import capture_writes

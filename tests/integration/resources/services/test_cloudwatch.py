@@ -1,7 +1,5 @@
 """Reverts of CloudWatch alarms."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of DocumentDB and Neptune instances and clusters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reverts of DynamoDB global tables."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest import mock
 

@@ -1,7 +1,5 @@
 """Reverts of EC2 networking resources and instances."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of ECR repositories."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

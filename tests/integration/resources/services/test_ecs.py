@@ -1,7 +1,5 @@
 """Reverts of ECS clusters and services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reverts of EFS file systems, mount targets and access points."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of ElastiCache clusters and subnet groups."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

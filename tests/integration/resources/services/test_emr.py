@@ -1,7 +1,5 @@
 """Reverts of running EMR clusters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

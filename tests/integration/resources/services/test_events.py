@@ -1,7 +1,5 @@
 """Reverts of EventBridge rules, targets and event buses."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

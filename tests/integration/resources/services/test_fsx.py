@@ -1,7 +1,5 @@
 """Reverts of FSx file systems."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

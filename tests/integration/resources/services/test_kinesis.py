@@ -1,7 +1,5 @@
 """Reverts of Kinesis streams and Glue databases."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reverts of Lambda functions, URLs, event source mappings and invoke configs against moto."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

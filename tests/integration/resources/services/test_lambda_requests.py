@@ -1,7 +1,5 @@
 """Lambda revert requests for features that emulators lack, validated against the service model."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reverts of CloudWatch Logs log groups."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Reverts of RDS instances, clusters, subnet groups and proxies."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

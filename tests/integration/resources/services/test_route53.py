@@ -1,7 +1,5 @@
 """Reverts of Route 53 hosted zones and record sets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

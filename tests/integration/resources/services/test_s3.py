@@ -1,7 +1,5 @@
 """Safeguards for reverts of S3 buckets and bucket policies."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import boto3

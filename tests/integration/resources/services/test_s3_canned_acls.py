@@ -1,7 +1,5 @@
 """`AccessControl` is a gap only where the scan of the ACL's grants would miss an edit."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Each change to a bucket configuration is reverted with exactly one request."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -3,8 +3,6 @@
 moto ignores `ExpectedBucketOwner`, so `S3Owners` answers as the HeadBucket and ListBuckets references say.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """S3 revert requests for features that emulators lack, validated against the service model."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

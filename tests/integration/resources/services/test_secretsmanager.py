@@ -1,7 +1,5 @@
 """Reverts of Secrets Manager metadata, which never change the secret value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

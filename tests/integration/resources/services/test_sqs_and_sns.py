@@ -1,7 +1,5 @@
 """Detection, revert and accept of SQS and SNS drift."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reverts of SSM parameters, which never overwrite a SecureString."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

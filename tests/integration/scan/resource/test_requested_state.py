@@ -1,7 +1,5 @@
 """Custom resources, rotated secrets and function code, for both sources."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta

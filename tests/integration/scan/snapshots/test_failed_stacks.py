@@ -1,7 +1,5 @@
 """A failed stack stays watched, and what CloudFormation left is no drift."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from copy import deepcopy

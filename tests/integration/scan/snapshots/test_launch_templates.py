@@ -1,7 +1,5 @@
 """What only a snapshot shows about a launch template."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Deploys that change one part of a property keep the findings and acceptances of its other parts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

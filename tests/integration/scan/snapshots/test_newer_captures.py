@@ -1,7 +1,5 @@
 """Scans of stacks that a newer cdkd deployed: fields that no reader returns, and failed updates."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What version 0.18.0 stored leads to the right alerts, although its successors read and compare more."""
 
-from __future__ import annotations
-
 import json
 import lzma
 from datetime import UTC, datetime, timedelta

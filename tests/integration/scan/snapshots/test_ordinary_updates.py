@@ -1,7 +1,5 @@
 """A series of ordinary deploys sends no alert, although each changes values that were stored."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

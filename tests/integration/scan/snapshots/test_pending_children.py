@@ -1,7 +1,5 @@
 """A subscription is one edit, whether a scan sees it before or after its confirmation."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A running deploy does not turn a value that the last scan found correct into a finding."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

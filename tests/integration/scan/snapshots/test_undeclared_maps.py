@@ -1,7 +1,5 @@
 """Variables that are added to a function whose template has no `Environment`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -3,8 +3,6 @@
 The events have the order and the reasons of published deploy logs. Their properties are written by hand.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import suppress

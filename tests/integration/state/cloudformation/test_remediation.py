@@ -1,7 +1,5 @@
 """Accepting and reverting drift of a stack that cannot be locked."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

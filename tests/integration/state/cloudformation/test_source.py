@@ -1,7 +1,5 @@
 """Selecting, listing and loading CloudFormation stacks."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import timedelta

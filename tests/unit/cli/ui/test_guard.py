@@ -1,7 +1,5 @@
 """No other site, and no other user of the machine, can use the UI."""
 
-from __future__ import annotations
-
 import logging
 import re
 import threading

@@ -1,7 +1,5 @@
 """The UI's server, in a process of its own, with real sockets and a real terminal."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shlex

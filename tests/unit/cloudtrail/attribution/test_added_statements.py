@@ -1,7 +1,5 @@
 """Who is named for a statement that was added to a policy, and how certainly."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Attribution of changes to CloudTrail events."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from datetime import timedelta

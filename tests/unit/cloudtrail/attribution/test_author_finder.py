@@ -1,7 +1,5 @@
 """Which records a lookup reads, and what it takes over from earlier scans."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

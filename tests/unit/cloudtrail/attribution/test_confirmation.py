@@ -1,7 +1,5 @@
 """Which CloudTrail records confirm the author of a value."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, NamedTuple
 

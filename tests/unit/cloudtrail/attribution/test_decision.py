@@ -1,7 +1,5 @@
 """Which of the writes since the last scan are named, and when their author is confirmed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What one CloudTrail record did to the value of a finding."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, NamedTuple
 

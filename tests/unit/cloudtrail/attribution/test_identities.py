@@ -1,7 +1,5 @@
 """Who made a request: the key of the identity, its name, and whether it is a tool."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from driftwarden.cloudtrail.attribution.events import parse_write_event

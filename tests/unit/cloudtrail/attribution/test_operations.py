@@ -1,7 +1,5 @@
 """Which CloudTrail records count as configuration changes."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

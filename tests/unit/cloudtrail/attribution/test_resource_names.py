@@ -1,7 +1,5 @@
 """Which CloudTrail records are writes to a resource, and which only mention it or a namesake."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Matching CloudTrail write events to indexed resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Storing the index of a stack's resource names."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock, patch
 
 from driftwarden.cloudtrail.change_events.resource_index import (

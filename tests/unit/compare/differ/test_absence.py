@@ -1,7 +1,5 @@
 """Properties that are missing from the baseline or the live resource."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

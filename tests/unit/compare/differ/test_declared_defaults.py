@@ -1,7 +1,5 @@
 """A template may spell out a default that AWS or the reader omits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Only a declared default proves an edit at the first scan. The snapshot finds later ones."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

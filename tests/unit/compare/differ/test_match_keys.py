@@ -1,7 +1,5 @@
 """Keys leave out only the pairs of list elements that the differ rejects, and most of those."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import product
 from random import Random

@@ -1,7 +1,5 @@
 """The precedence of the sources of a property's default."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import ABSENT, UNKNOWN
 from driftwarden.properties.rules.elements import get_property
 

@@ -1,7 +1,5 @@
 """Comparison of ordered, unordered, keyed and partly declared lists."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar
 

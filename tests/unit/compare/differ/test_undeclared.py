@@ -1,7 +1,5 @@
 """With a template baseline, user-added values are reported and service defaults are not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

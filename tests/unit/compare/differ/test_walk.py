@@ -1,7 +1,5 @@
 """General comparison behaviour that applies to all resource types."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from driftwarden.core.difference import Difference

@@ -1,7 +1,5 @@
 """Children whose declaration is partly unknown, or has another value."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Changes that a declared controller can make are quiet and survive a revert. Other changes are reported."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any

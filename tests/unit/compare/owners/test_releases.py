@@ -1,7 +1,5 @@
 """A release through CodeDeploy is drift, unless the stack itself registered what it runs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

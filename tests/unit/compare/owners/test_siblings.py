@@ -1,7 +1,5 @@
 """Values managed by sibling resources or by auto scaling."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

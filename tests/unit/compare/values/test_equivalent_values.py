@@ -1,7 +1,5 @@
 """Equivalent formats of single values, each with a similar value that is drift."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

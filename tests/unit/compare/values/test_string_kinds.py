@@ -1,7 +1,5 @@
 """Strings are compared exactly unless a rule defines the property's kind."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

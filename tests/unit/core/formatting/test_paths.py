@@ -1,7 +1,5 @@
 """Display format of property paths."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.formatting.paths import format_path

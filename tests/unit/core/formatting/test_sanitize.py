@@ -1,7 +1,5 @@
 """Escaping of control and invisible characters."""
 
-from __future__ import annotations
-
 import json
 import unicodedata
 

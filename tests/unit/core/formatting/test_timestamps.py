@@ -1,7 +1,5 @@
 """Times are in UTC, whatever the zone of the value or of the machine."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from datetime import datetime

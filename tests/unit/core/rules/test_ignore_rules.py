@@ -1,7 +1,5 @@
 """Ignore rules: matching, expiry, unused rules and parse errors."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which findings get an author, and which edits are recorded with it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

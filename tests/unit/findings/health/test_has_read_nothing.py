@@ -1,7 +1,5 @@
 """A scan has read nothing only if AWS returned no value, because the second such scan pages on-call."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The summary of a scan that `status` and `explain STACK` show."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from driftwarden.core.model import NotComparedCause, Outcome

@@ -1,7 +1,5 @@
 """When an outage is news, and when it ends. Each row is a sequence of hourly scans."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

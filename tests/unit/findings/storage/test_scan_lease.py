@@ -1,7 +1,5 @@
 """Acquisition, takeover and release of the scan lease."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

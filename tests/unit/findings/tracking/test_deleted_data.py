@@ -1,7 +1,5 @@
 """A deleted table is critical only if its stack still declares it."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

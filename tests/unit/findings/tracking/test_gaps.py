@@ -1,7 +1,5 @@
 """An incomplete scan is news only if it sees less than the scan before it."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.findings import Gap

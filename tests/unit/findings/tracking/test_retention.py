@@ -1,7 +1,5 @@
 """How long a history keeps a finding that has ended."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

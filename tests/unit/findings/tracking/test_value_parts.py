@@ -1,7 +1,5 @@
 """The parts of a value survive a rewrite, and reveal nothing that a viewer may not see."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

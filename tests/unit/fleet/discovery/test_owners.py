@@ -1,7 +1,5 @@
 """Tests for deriving a stack's owner from tags."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

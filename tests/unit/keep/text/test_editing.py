@@ -1,7 +1,5 @@
 """Edits of YAML and JSON text."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Alert content, escaping and size limits."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

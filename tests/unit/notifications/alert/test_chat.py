@@ -1,7 +1,5 @@
 """Chat notifications in the Amazon Q Developer format."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An alert names every high and critical edit that it is sent for."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Each condition that chooses an alert's kind, headline, lists, notes and commands."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

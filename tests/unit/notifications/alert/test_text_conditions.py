@@ -1,7 +1,5 @@
 """Each condition that chooses the words and the layout of an alert's text."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

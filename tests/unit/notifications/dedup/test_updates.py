@@ -1,7 +1,5 @@
 """One row for each condition that turns a record's facts into updates."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from operator import attrgetter
 from typing import Final

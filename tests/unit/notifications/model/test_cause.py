@@ -1,7 +1,5 @@
 """One row for each condition that decides the heading under which an alert shows a finding."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

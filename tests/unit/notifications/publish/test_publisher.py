@@ -1,7 +1,5 @@
 """Publishing reports and alerts, including deduplication and partial failures."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Publishing an alert to SNS, and its error messages."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from types import SimpleNamespace

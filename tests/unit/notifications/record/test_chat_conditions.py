@@ -1,7 +1,5 @@
 """One row for each condition that lets chat be behind the topic, or ahead of it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import Final

@@ -1,7 +1,5 @@
 """One row for each condition that records what was sent."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Delivery of findings to Security Hub and EventBridge, including retries."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Which changes are sent at once, and which in the digest. Each row is a sequence of scans."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """One row for each condition of `triage`. `test_rules.py` follows findings over time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

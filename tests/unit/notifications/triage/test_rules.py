@@ -1,12 +1,10 @@
 """Which messages are due, for a fleet whose facts change step by step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from types import SimpleNamespace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import pytest
 
@@ -35,8 +33,6 @@ from tests.support.notifications.alerts import assume_ends
 from tests.support.notifications.decisions import DeliveryPlan, decide
 from tests.support.reports.builders import ScannedResource, make_report
 from tests.support.reports.fixtures import make_scan_metadata
-
-R = TypeVar("R", bound=Facts)
 
 MINUTE: Final = timedelta(minutes=1)
 WEEK: Final = timedelta(days=7)
@@ -273,7 +269,7 @@ def build_report(name: str, step: Step, finished: datetime) -> ScanReport:
     return build_scan_report(make_report(result, ref=ref, origin=origin, **step.report), **options)
 
 
-def record_decision(facts: R, stack: StackId | None, decision: DeliveryPlan) -> R:
+def record_decision[R: Facts](facts: R, stack: StackId | None, decision: DeliveryPlan) -> R:
     sent: list[tuple[Update, str]] = [
         (u, m.grouping) for m in decision.messages if m.route is not Route.CHAT for u in m.updates
     ]

@@ -1,7 +1,5 @@
 """Evaluation of `propertyTransform` expressions from registry schemas."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor

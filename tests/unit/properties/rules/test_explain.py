@@ -1,7 +1,5 @@
 """`--why` reports the decision about each value, with the deciding rule and its source file."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The verification of a revert by a scan that a waiting deploy has overlapped."""
 
-from __future__ import annotations
-
 from driftwarden.remediation.apply.live_checks import check_reverted
 from driftwarden.remediation.model.items import PlannedChange
 from driftwarden.scan.evaluate.deploy_masks import rebuild_findings, restrict_to_public_texts

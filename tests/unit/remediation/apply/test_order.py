@@ -1,7 +1,5 @@
 """Concurrent reverts in dependency order."""
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

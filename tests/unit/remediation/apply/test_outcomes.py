@@ -1,7 +1,5 @@
 """Slow updates, and the steps that a revert needs to take effect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from types import SimpleNamespace

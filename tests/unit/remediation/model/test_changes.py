@@ -1,7 +1,5 @@
 """What voids an approval, and what does not."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.remediation.model.changes import find_plan_change

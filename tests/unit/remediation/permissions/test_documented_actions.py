@@ -4,8 +4,6 @@ AWS checks some actions implicitly. For example, GetFunction returns tags only w
 policies are built from our own declarations, so only another source can show that one is missing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """The IAM actions of a revert, derived from the declared writes."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.remediation.permissions.actions import CLOUD_CONTROL_WRITES, list_write_actions

@@ -1,7 +1,5 @@
 """Which properties a plan refuses or warns about, and which similar ones it reverts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 from unittest.mock import Mock, patch

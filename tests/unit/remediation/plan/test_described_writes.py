@@ -1,7 +1,5 @@
 """A plan item's heading, warning and mark are true of what it writes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A plan leaves out the direction that AWS rejects, and still has the resource's other edits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

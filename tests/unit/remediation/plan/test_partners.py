@@ -1,7 +1,5 @@
 """Which findings join a request, and what its plan says of the others."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

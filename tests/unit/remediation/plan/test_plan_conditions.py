@@ -1,7 +1,5 @@
 """Each condition that chooses a plan's warnings, the details of its items and the edits of its removals."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A refusal's next step comes from its field, whatever its reason says."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """Values that are never removed: sibling-owned, service-written, autoscaled, or storing data."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """Plans that depend on the stack's other resources, and the deleted attachments that a revert puts back."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A revert of one field of a list element keeps the element's undeclared fields, or warns that they go."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

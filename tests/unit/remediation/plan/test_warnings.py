@@ -1,7 +1,5 @@
 """Conditional revert warnings appear only for the changes that they describe."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any, Final
 

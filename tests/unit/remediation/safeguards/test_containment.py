@@ -1,7 +1,5 @@
 """A request for a stack keeps what responders closed, and still undoes ordinary edits."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A revert does not point at a deleted resource."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock, patch
 

@@ -1,7 +1,5 @@
 """A revert does not grant access that only an import declared."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

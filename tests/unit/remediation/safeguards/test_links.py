@@ -1,7 +1,5 @@
 """Which drifted resources are linked with a reverted one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which removals wait for a put-back."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import ABSENT, Properties, PropertyPath

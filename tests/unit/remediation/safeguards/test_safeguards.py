@@ -1,7 +1,5 @@
 """The safeguards that resource types declare for their list properties."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

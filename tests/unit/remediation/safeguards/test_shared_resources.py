@@ -1,7 +1,5 @@
 """Reverting a resource that another stack declares too."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import ForeignResource, OtherStacks
 from driftwarden.core.stacks import SourceKind, StackRef
 from driftwarden.properties.rules.context import ComparisonContext

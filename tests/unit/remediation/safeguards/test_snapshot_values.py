@@ -1,7 +1,5 @@
 """What a snapshot may tell a revert."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

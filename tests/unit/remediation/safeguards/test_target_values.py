@@ -1,7 +1,5 @@
 """Which value replaces an undeclared one: the snapshot's, AWS's initial value, or none."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

@@ -3,8 +3,6 @@
 After a change of wording, run this test with `UPDATE_EXPECTED=1`, and review the diff of the files.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

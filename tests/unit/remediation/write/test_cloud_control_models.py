@@ -1,7 +1,5 @@
 """The model that a Cloud Control update handler receives, and the refusals in the plan."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

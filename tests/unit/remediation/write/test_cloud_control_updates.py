@@ -1,7 +1,5 @@
 """Cloud Control updates: patches, status polling and unsupported updates."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which value a revert writes to a field that an edit hid, and when it refuses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How dependencies combine with a revert and with each other, for a type that declares only these."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any

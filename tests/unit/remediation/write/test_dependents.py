@@ -1,7 +1,5 @@
 """A field that must change with a reverted one appears in the plan, for every type that declares it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

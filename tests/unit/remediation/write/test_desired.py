@@ -1,7 +1,5 @@
 """Merging drifted baseline values into live properties."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

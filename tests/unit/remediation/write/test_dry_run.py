@@ -1,7 +1,5 @@
 """A dry run sends no write, never waits, and shows which access the real requests need."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from functools import partial

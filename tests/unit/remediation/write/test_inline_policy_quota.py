@@ -1,7 +1,5 @@
 """The order of a user's inline policy writes, which IAM limits to 2,048 characters together."""
 
-from __future__ import annotations
-
 from tests.support.memory.memory_aws import build_client_error
 from tests.support.reverts.requests import capture_failed_update, capture_writes
 from tests.support.scanners import make_record

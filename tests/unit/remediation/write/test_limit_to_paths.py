@@ -1,7 +1,5 @@
 """Taking only some elements of a list or map from the desired properties."""
 
-from __future__ import annotations
-
 from driftwarden.remediation.write.scope import limit_to_paths
 
 FUNCTION = "AWS::Lambda::Function"

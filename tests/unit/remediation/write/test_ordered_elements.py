@@ -1,7 +1,5 @@
 """A revert or an acceptance of one Lambda layer keeps the order of all."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """API Gateway patch operations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

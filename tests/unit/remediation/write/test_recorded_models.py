@@ -3,8 +3,6 @@
 The recordings are not part of the repository. The test is skipped if they are missing.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

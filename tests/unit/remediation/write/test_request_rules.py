@@ -1,7 +1,5 @@
 """Requests follow the rules of order, completeness and clearing that AWS enforces and emulators do not."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

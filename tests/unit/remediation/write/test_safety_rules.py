@@ -1,7 +1,5 @@
 """A type's refusals, warnings and checks apply whether a service API or Cloud Control writes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final

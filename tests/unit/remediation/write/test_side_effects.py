@@ -1,7 +1,5 @@
 """Which differences between two reads count as side effects of a write."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.model import Properties

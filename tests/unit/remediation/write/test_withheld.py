@@ -1,7 +1,5 @@
 """No request contains a mask or reference, and a withheld write does not block other writes."""
 
-from __future__ import annotations
-
 import base64
 import json
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Execution of declared writes: request contents, retries and errors."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Resource-controlled text cannot use the syntax of an output format."""
 
-from __future__ import annotations
-
 import csv
 import json
 

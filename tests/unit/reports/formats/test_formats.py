@@ -1,7 +1,5 @@
 """Schema conformance and escaping for every output format."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

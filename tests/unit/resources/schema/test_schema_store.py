@@ -1,7 +1,5 @@
 """Tests for the bundled CloudFormation registry schemas."""
 
-from __future__ import annotations
-
 import re
 
 from driftwarden.resources.schema.store import get_schema, list_known_types

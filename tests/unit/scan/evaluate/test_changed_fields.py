@@ -1,7 +1,5 @@
 """A finding says which fields an edit changed, and only those decide its severity."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A rule whose path leads into a finding hides all of that finding, or has no effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Rules match content: they hide another tool's change, but no other change at the same place."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

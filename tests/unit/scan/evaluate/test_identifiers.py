@@ -1,7 +1,5 @@
 """Physical ids, console links and the selectors and operations that next steps name."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 from urllib.parse import unquote

@@ -1,7 +1,5 @@
 """A finding offers a revert unless its type's declaration refuses it, in which case the planner does too."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from typing import Any
 from unittest.mock import Mock, patch

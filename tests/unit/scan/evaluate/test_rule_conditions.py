@@ -1,7 +1,5 @@
 """A rule's value ignores the order of a list exactly where the comparison does."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The worst severity that a rule of the ignore file could hide."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.rules.rule_file import parse_rules

@@ -1,7 +1,5 @@
 """An id is skipped only if its finding is known to be closed, and another id remains."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """A resource is read in full if a read that scans may omit has an earlier finding."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock, patch
 
 import pytest

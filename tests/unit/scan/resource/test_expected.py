@@ -1,7 +1,5 @@
 """The three-way comparison of template, capture and live value."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """cdkd stores `***` for some secrets: in the capture alone, or in the template's values too."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """An edit is rated as high where the template has a secret as where it has the plain value."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A `NoEcho` value hides no edit, wherever AWS returns it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """A finding ends when its resource leaves the stack, and stays open through a denied read."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The rule for a change's origin, and the signal that a changed template gives about omitted values."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

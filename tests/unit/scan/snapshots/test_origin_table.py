@@ -1,7 +1,5 @@
 """Whether a changed value alerts, for each signal of a deploy, kind of value and severity."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple

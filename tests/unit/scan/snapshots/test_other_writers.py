@@ -1,7 +1,5 @@
 """Which writes in event history turn a side effect of a deploy into drift."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """Response fields that no template describes are compared with the snapshot, for both sources."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The command that writes and checks the generated files."""
 
-from __future__ import annotations
-
 import lzma
 from io import BytesIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The reference of settings lists every setting, and the common ones first."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The checks of AWS's unrecorded behaviour fail if AWS behaves otherwise."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from typing import Any

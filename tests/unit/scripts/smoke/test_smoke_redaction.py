@@ -1,7 +1,5 @@
 """The report of `make smoke` names neither the account nor the person who ran it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ To add a report, copy it here. Its `results` are what the scan found at the time
 shows a bug. `emulator.json` tests the replay itself, and is no evidence about AWS.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The smoke test's checks of the plan's page and of `respond` fail at each step that can go wrong."""
 
-from __future__ import annotations
-
 import html
 import json
 from types import SimpleNamespace

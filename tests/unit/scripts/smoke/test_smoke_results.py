@@ -1,7 +1,5 @@
 """The result of `make smoke` counts every problem, has no names, and confines a failure to its rows."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace

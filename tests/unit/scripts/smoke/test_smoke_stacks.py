@@ -1,7 +1,5 @@
 """The explanation of a failed stack."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`make smoke --email` always reaches its cleanup, passes only what was done, and publishes no name."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

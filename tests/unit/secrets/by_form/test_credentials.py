@@ -1,7 +1,5 @@
 """Detection of plaintext credentials by name and path."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Names that indicate a credential."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.secrets.by_form.names import is_named_like_secret, is_secret_variable

@@ -1,7 +1,5 @@
 """Pattern-based credential detection and its false positives."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -1,7 +1,5 @@
 """Shared secrets in conditions are masked, and ordinary routing values stay readable."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Values that are masked although nothing marks them as secret."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Credentials in URLs, connection strings, documents, map keys and error messages."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tokens in the paths of URLs."""
 
-from __future__ import annotations
-
 from driftwarden.secrets.by_form.url_tokens import iter_url_tokens
 from tests.support.tables import table
 

@@ -1,7 +1,5 @@
 """Secrets stay masked across property aliases and definition substitutions."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Masking a live value whose shape differs from the recorded one."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

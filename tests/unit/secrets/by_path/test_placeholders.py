@@ -1,7 +1,5 @@
 """Placeholders are rejected in writes unless AWS already stores them at the same path."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The encoded forms in which secrets are searched, and the limits of that search."""
 
-from __future__ import annotations
-
 import base64
 
 from driftwarden.secrets.by_value.encodings import generate_variants

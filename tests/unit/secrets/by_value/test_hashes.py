@@ -1,7 +1,5 @@
 """Secrets that are known only by a keyed hash, or by the absence of their entry."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock, patch

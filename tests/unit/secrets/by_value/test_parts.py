@@ -1,7 +1,5 @@
 """Redaction of JSON secret fields, interpolated secrets and encoded secrets."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import html

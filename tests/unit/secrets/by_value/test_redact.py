@@ -1,7 +1,5 @@
 """Redaction of known secrets by value."""
 
-from __future__ import annotations
-
 import base64
 import html
 import json

@@ -1,7 +1,5 @@
 """Collecting secret values from recorded and live properties."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Which changes of a template count as a new declaration of a value."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import PropertyPath, ResourceState

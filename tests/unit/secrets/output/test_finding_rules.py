@@ -1,7 +1,5 @@
 """What each field of a finding shows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Masking of secrets in reported changes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

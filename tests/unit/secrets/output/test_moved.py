@@ -1,7 +1,5 @@
 """An entry is masked if a missing secret may have moved there."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import Properties

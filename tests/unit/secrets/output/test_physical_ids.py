@@ -1,7 +1,5 @@
 """A physical id is masked if it was built from a secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.model import Properties

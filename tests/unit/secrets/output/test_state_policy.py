@@ -1,7 +1,5 @@
 """Which live values may be written to a state file."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

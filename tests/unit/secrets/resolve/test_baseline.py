@@ -1,7 +1,5 @@
 """Resolving dynamic references and masks in a baseline."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

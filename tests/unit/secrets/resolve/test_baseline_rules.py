@@ -1,7 +1,5 @@
 """What a resolved baseline knows about each kind of recorded value."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

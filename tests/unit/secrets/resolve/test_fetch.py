@@ -1,7 +1,5 @@
 """Requests for secrets, and the advice when one fails."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

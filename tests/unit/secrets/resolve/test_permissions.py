@@ -1,7 +1,5 @@
 """IAM actions required by dynamic references."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from driftwarden.core.model import StackState

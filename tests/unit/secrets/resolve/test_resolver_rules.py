@@ -1,7 +1,5 @@
 """Which secrets and versions the resolver fetches."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Resolving references through Secrets Manager and Parameter Store."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Only distinctive secrets are redacted by value."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Parsing dynamic references and determining their region."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

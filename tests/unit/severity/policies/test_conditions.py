@@ -1,7 +1,5 @@
 """Conditions are compared by the requests that they admit, in the same way for Allow and Deny."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A policy is rated as a whole and on its resource, and AWS's accounts only for their published use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A change of a Lambda permission is rated by what its whole statement grants."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

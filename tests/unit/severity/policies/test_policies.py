@@ -1,7 +1,5 @@
 """Severity of IAM policy changes."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`StatementIndex` against a reference that tries every request on every statement."""
 
-from __future__ import annotations
-
 import random
 from fnmatch import fnmatchcase
 from itertools import product

@@ -1,7 +1,5 @@
 """Splitting a value into its policy statements and the rest."""
 
-from __future__ import annotations
-
 import json
 
 from driftwarden.severity.policies.index import index_statements, remove_statements

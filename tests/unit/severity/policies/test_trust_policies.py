@@ -1,7 +1,5 @@
 """A trust policy is rated by who can now assume the role."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

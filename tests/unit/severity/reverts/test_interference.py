@@ -1,7 +1,5 @@
 """Which other drift gets a warning, and voids an approval if it is new."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

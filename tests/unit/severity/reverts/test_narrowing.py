@@ -1,7 +1,5 @@
 """An edit or a revert that only narrows access is not described as opening it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """One revert covers a whole edit only if that edit cannot be a responder's containment."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Severity depends on the direction of a change."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

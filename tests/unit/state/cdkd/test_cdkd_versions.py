@@ -1,7 +1,5 @@
 """The weekly check for new versions of cdkd's state."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

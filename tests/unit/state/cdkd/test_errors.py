@@ -1,7 +1,5 @@
 """Tests for the message of each kind of S3 failure."""
 
-from __future__ import annotations
-
 import pytest
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, NoCredentialsError
 

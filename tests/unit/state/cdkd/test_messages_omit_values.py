@@ -1,7 +1,5 @@
 """Tests that messages about malformed state never contain its values."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

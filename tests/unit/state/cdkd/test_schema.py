@@ -1,7 +1,5 @@
 """Tests for parsing valid and malformed state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import orjson

@@ -1,7 +1,5 @@
 """Tests that saving state rejects secrets by path, known value and pattern."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -1,7 +1,5 @@
 """Listing, loading and saving records of both layouts."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests for the index of what other stacks declare."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from types import SimpleNamespace

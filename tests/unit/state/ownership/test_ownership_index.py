@@ -1,7 +1,5 @@
 """Ownership across both sources, and the index that scanners share."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

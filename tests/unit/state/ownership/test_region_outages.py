@@ -1,7 +1,5 @@
 """An ownership check gives up early on a region that is down, but waits for one that is only slow or busy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import timedelta

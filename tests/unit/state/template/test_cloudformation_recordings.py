@@ -1,7 +1,5 @@
 """Template resolution and identifiers against values recorded from CloudFormation."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

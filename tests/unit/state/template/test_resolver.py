@@ -1,7 +1,5 @@
 """Parsing and resolving templates."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any

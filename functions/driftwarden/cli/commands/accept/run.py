@@ -1,7 +1,5 @@
 """The `accept` command: accept the live values of findings, or withdraw that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from driftwarden.cli.commands.accept import AcceptOptions

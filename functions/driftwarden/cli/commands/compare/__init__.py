@@ -1,7 +1,5 @@
 """The hidden `compare` command: its options and help. `run.py` compares the recorded cases."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -3,8 +3,6 @@
 Each input line has one resource, and gives one output line.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The result of a check of the `doctor` command."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal

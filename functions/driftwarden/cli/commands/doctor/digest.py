@@ -1,7 +1,5 @@
 """The `doctor` checks of the daily digest and the pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Final

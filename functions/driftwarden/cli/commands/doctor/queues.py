@@ -7,8 +7,6 @@ Across regions, an opt-in region needs the principal `sns.REGION.amazonaws.com`
 (https://docs.aws.amazon.com/sns/latest/dg/sns-cross-region-delivery.html).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final

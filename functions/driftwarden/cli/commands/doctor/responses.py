@@ -1,7 +1,5 @@
 """The `doctor` check of the `respond` state machine, which has no alarm."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

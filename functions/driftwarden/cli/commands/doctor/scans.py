@@ -1,7 +1,5 @@
 """The `doctor` checks that the last scan of each watched stack is recent and complete."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta

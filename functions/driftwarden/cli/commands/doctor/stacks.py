@@ -3,8 +3,6 @@
 A watched stack is listed, or discovered by a fleet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ Without a trail, EventBridge gets no events about API calls (EventBridge User Gu
 delivered via AWS CloudTrail"). Nothing fails then, but each edit waits for the scheduled scan.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The `drift` command: its options and help. `run.py` does the work."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Literal

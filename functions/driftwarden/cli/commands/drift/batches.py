@@ -1,7 +1,5 @@
 """Load the states of many stacks a few at a time, and divide them into batches that fit in memory."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The confirmation that `drift --accept` and `drift --revert` ask for after a plan."""
 
-from __future__ import annotations
-
 from driftwarden.cli.commands.drift import DriftOptions
 from driftwarden.cli.session import CommandSession
 

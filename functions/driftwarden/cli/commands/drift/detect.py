@@ -1,7 +1,5 @@
 """The default mode of `driftwarden drift`: scan stacks and print their reports."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

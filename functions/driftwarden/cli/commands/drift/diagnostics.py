@@ -4,8 +4,6 @@ People paste all that the terminal shows, so stderr must be as safe to post as s
 error messages name stacks and accounts, and are therefore left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A prompt can stay open for a long time. Meanwhile, a linked resource can drift, 
 missing value was removed by someone else than the author of the reverted edit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

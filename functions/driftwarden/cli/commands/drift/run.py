@@ -1,7 +1,5 @@
 """The `drift` command: select the stacks, then detect, accept or revert their drift."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -6,8 +6,6 @@ preview, which has no text values and so is safe to print.
 A report also accounts for a revert that may still be changing the stack's resources.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime

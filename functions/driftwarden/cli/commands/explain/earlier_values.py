@@ -1,7 +1,5 @@
 """Loads the values of a finding that a later edit, a stack update or a revert has replaced."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from driftwarden.core.findings import Finding, StackReport

@@ -3,8 +3,6 @@
 They print nothing. The step that uses a result also reports its failure, so the output has a fixed order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager

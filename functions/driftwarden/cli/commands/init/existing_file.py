@@ -1,7 +1,5 @@
 """Which stacks a configuration file selects. The command cannot import the model in `infra/`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import BaseModel

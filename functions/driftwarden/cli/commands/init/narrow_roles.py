@@ -3,8 +3,6 @@
 The setting stays a comment, because a narrowed role cannot scan a type that a stack update adds later.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Final

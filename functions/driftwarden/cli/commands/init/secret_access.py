@@ -1,7 +1,5 @@
 """Find the secrets and KMS keys that a scanner must be allowed to read. A failed request is a warning."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """The `keep` command: its options and help. `run.py` does the work."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import dataclass

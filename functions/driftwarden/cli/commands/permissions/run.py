@@ -1,7 +1,5 @@
 """The `permissions` command: the IAM policy for scanning or reverting one stack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any

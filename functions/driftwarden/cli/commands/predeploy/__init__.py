@@ -1,7 +1,5 @@
 """The `predeploy` command: its options and help. `run.py` does the work."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final

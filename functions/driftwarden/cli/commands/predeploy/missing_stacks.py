@@ -4,8 +4,6 @@ A new stack passes, because it has no edits. A mistyped name or a wrong region l
 says where the stack was looked for, and names the stacks that may be meant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

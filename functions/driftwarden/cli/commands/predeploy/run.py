@@ -3,8 +3,6 @@
 The new stacks come from a template file, or from the folder that `cdk synth` writes.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The `revert` commands, which operate a deployed approval gate. Each returns its exit code."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The `rules` commands, which show, validate and store the rule file."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator
 from datetime import UTC, datetime

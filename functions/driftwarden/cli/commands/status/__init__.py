@@ -1,7 +1,5 @@
 """The `status` command: its options and help. `run.py` does the work."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import click

@@ -1,7 +1,5 @@
 """Converts the status to table rows: dictionaries by column name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

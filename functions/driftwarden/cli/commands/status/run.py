@@ -1,7 +1,5 @@
 """The `status` command: what is drifted now, and what is not known, across all stacks."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime

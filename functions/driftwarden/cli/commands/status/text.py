@@ -6,8 +6,6 @@ Example:
         022bb9bfc733-95bb9161abb3197d21bb9606  by ann (role Admin)  found 3h ago
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final

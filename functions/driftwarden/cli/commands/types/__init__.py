@@ -1,7 +1,5 @@
 """The `types` command: its arguments and help. `support.py` does the work."""
 
-from __future__ import annotations
-
 import click
 
 from driftwarden.cli.exit_codes import SUCCESS

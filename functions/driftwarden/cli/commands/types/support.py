@@ -1,7 +1,5 @@
 """Describe how each resource type is read and reverted, based on the registry and the schemas."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

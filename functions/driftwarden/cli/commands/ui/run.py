@@ -1,7 +1,5 @@
 """The `ui` command: serves the pages on this computer until it is interrupted."""
 
-from __future__ import annotations
-
 import threading
 
 from driftwarden.cli.commands.ui import UiOptions

@@ -14,8 +14,6 @@ For each write-only value that the template declares, the first case that applie
 5. Otherwise it goes into `ModelNotes.unknown`, which blocks the update.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

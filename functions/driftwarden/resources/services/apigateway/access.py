@@ -1,7 +1,5 @@
 """REST APIs, authorizers, gateway responses and account settings."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Methods, resources, stages, authorizers and API keys of a REST API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import itemgetter
 from typing import Final

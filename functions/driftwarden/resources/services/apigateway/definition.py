@@ -5,8 +5,6 @@ live ones in the same shape. Methods are compared under the synthetic property `
 such as `GET:/pets`. Unknown and skipped parts are reported as not compared.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.errors import ValueUnavailable

@@ -5,8 +5,6 @@ That stage is not a resource of the stack, so it is compared as a synthetic prop
     {"DefinedStages": {"prod": {"DeploymentId": "abc123", "TracingEnabled": True}}}
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties, PropertyPath

@@ -1,7 +1,5 @@
 """Derive the expected stage of a REST API deployment from its `StageName` and `StageDescription`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

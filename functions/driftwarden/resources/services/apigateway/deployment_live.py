@@ -4,8 +4,6 @@ The result has the expected fields, and others only if they differ from their de
 undeclared `TracingEnabled` is included only if it is true.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import Properties

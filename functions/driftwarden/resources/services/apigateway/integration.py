@@ -6,8 +6,6 @@
 cdkd's capture normally has the API format. The readers return whichever format the baseline has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

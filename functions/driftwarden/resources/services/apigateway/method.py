@@ -1,7 +1,5 @@
 """REST API resources and methods."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@ If the template has `MethodSettings`, that property compares only the declared f
 other changes as additions. If it has none, the property holds all live settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

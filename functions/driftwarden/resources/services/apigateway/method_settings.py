@@ -3,8 +3,6 @@
 GetStage returns them under keys of the form `PATH/METHOD`, in which `~1` stands for a slash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Declarations shared by the REST API types."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """REST API stages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final

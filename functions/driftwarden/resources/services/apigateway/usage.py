@@ -1,7 +1,5 @@
 """Amazon API Gateway, REST APIs: API keys and usage plans."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.model import Properties

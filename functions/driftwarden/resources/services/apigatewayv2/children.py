@@ -1,7 +1,5 @@
 """Routes, stages and authorizers of an HTTP or WebSocket API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import itemgetter
 from typing import Final

@@ -1,7 +1,5 @@
 """HTTP and WebSocket API integrations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

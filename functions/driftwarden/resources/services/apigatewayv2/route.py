@@ -1,7 +1,5 @@
 """HTTP and WebSocket API routes and authorizers."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.errors import UpdateFailed

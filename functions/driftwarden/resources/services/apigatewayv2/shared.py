@@ -1,7 +1,5 @@
 """Declarations shared by the HTTP and WebSocket API types."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 

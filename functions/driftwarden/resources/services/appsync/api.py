@@ -1,7 +1,5 @@
 """AWS AppSync APIs, schemas and API keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

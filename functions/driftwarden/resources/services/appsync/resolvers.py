@@ -1,7 +1,5 @@
 """AWS AppSync data sources, resolvers and functions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Scaling policies and scheduled actions of an Auto Scaling group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

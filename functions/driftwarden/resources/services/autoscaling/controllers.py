@@ -1,7 +1,5 @@
 """Group settings that schedules, scaling policies, ECS and CodeDeploy change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from itertools import product

@@ -1,7 +1,5 @@
 """The fields of a group that must change when others are reverted."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.model import Properties

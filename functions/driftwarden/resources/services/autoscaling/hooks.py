@@ -1,7 +1,5 @@
 """Writes of a group's lifecycle hooks, and of the retention policy that needs one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 The API wraps most lists: a template's `["a"]` is `{"Quantity": 1, "Items": ["a"]}`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The fields of a distribution that replace each other."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import UNKNOWN, Properties

@@ -3,8 +3,6 @@
 An UpdateDistribution request must contain the whole configuration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """CloudFront origin access identities and origin access controls."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

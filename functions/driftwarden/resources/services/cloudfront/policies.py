@@ -1,7 +1,5 @@
 """Amazon CloudFront: policies, keys, and the other types that Cloud Control reads."""
 
-from __future__ import annotations
-
 from driftwarden.resources.spec.dependencies import Dependency, only_with
 from driftwarden.resources.spec.prop import TERRAFORM_SET
 from driftwarden.resources.spec.types import ResourceType

@@ -1,7 +1,5 @@
 """App clients, identity providers and groups of a user pool, and the secrets of an app client."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.severity import SeverityLevel

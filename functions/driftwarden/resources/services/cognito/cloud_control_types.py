@@ -1,7 +1,5 @@
 """Comparison rules for the Cognito types that Cloud Control reads."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

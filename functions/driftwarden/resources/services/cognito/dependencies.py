@@ -1,7 +1,5 @@
 """The settings of user pools and app clients that depend on each other, and their initial values."""
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 from driftwarden.core.model import ABSENT, Properties

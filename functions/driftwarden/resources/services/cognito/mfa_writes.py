@@ -3,8 +3,6 @@
 A factor is an MFA method in `EnabledMfas`, such as `SMS_MFA`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -4,8 +4,6 @@ The operation resets omitted fields, so each request carries the whole configura
 some settings in two places, whose copies in a request must agree (see `dependencies.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

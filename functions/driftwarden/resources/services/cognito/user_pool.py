@@ -1,7 +1,5 @@
 """Amazon Cognito user pools."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

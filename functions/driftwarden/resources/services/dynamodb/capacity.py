@@ -5,8 +5,6 @@ remains the table as it was before the first step. A switch to PROVISIONED also 
 deletes the extra indexes, so the later steps update units only if the table was and stays provisioned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

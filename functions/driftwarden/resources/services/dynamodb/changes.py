@@ -3,8 +3,6 @@
 UpdateTable accepts one kind of change per call, and the table must be ACTIVE before the next.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

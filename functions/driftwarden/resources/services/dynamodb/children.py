@@ -4,8 +4,6 @@ The table readers request these policies only if the template declares them. The
 other case, and report an undeclared policy as an added child resource.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

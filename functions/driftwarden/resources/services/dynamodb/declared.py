@@ -4,8 +4,6 @@ cdkd does not record settings such as a stream's `ResourcePolicy` after a deploy
 them an expected value. A setting that AWS does not have is None, so that it is still compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ An example is `ResourcePolicy`. A setting that AWS does not have is None, so tha
 The local replica's undeclared settings are watched fields instead, because cdkd's capture lacks them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

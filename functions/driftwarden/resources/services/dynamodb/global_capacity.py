@@ -3,8 +3,6 @@
 A template sets write capacity for the whole table, and read capacity for each replica.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Literal
 

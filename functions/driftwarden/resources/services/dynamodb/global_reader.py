@@ -3,8 +3,6 @@
 The shape of cdkd's capture differs from a template's, so the reader follows the capture if there is one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """DynamoDB global tables."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.resources.services.dynamodb import changes, replicas, settings

@@ -1,7 +1,5 @@
 """Updates of global table replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

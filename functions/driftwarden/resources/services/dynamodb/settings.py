@@ -1,7 +1,5 @@
 """Error codes and converters shared by tables and global tables."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Single-region DynamoDB tables."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final

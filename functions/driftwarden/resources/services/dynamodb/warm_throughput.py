@@ -1,7 +1,5 @@
 """Keep DynamoDB's automatic increases of warm throughput from being reported as drift."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Internet and NAT gateways."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Readers for an instance's volumes, network interfaces, SSM associations and inherited tags."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

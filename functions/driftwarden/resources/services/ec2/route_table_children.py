@@ -1,7 +1,5 @@
 """The routes that can be added to a route table outside a stack."""
 
-from __future__ import annotations
-
 from functools import partial
 from ipaddress import IPv4Network
 from typing import Final

@@ -3,8 +3,6 @@
 A rule keeps its id when it is edited in place, and gets another when it is deleted and added again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping
 from itertools import batched
 from typing import Any, Final

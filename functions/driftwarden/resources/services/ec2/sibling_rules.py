@@ -7,8 +7,6 @@ The source of EMR's rules is the Amazon EMR Management Guide, "Working with Amaz
 groups".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import product

@@ -1,7 +1,5 @@
 """VPCs and subnets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The subnets, gateways, connections and endpoints that can be added to a VPC outside a stack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any, Final

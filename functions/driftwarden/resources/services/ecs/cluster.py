@@ -1,7 +1,5 @@
 """Amazon ECS clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import batched
 from typing import Any, Final

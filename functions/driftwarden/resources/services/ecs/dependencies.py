@@ -1,7 +1,5 @@
 """The settings of clusters and services that depend on each other."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

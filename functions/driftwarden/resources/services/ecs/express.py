@@ -4,8 +4,6 @@ The schema marks a service's image and roles as write-only, but returns them in 
 a service that the ECS console created, a new image from the declared repository is an ordinary release.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT

@@ -1,7 +1,5 @@
 """Ids, responses and tag requests that ECS clusters and services share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -6,8 +6,6 @@ revisions for the controller to release. A template that names only a family lea
 in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final, NamedTuple

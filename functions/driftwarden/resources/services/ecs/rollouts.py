@@ -3,8 +3,6 @@
 ECS returns a service's new settings at once, although the new tasks may never become healthy.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

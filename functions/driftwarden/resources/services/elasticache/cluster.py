@@ -1,7 +1,5 @@
 """Cache clusters, their parameter and subnet groups, and serverless caches."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

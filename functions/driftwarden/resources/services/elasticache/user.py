@@ -1,7 +1,5 @@
 """ElastiCache users and user groups."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

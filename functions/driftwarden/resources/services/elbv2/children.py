@@ -1,7 +1,5 @@
 """Listeners of a load balancer, and rules and certificates of a listener."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import ResourceState
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.resources.spec.children import (

@@ -1,7 +1,5 @@
 """Attribute and tag handling shared by the Elastic Load Balancing v2 types."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ An update can ask to keep the existing secret (AuthenticateOidcActionConfig refe
 only for the client that the action has now.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.resources.spec.update_handler import Model, drop_fields, find_objects

@@ -1,7 +1,5 @@
 """EMR clusters and instance groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Read the instance groups and fleets of an EMR cluster. `declared` is the matching part of the template."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, Literal
 

@@ -1,7 +1,5 @@
 """Amazon EventBridge event buses and API destinations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Amazon EventBridge rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A crawler updates some table settings (AWS Glue User Guide, "Customizing crawler behavior").
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final

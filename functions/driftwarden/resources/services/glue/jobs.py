@@ -1,7 +1,5 @@
 """Glue jobs, crawlers, triggers, workflows and security configurations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Calls that read the tags of Glue resources."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Credentials that can be added to a user, and members that can be added to a group."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.credential_ids import hash_credential_id

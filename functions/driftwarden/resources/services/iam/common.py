@@ -1,7 +1,5 @@
 """Helpers shared by the IAM resource types."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """IAM instance profiles, access keys and OIDC providers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.errors import UpdateFailed

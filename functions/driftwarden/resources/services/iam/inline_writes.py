@@ -4,8 +4,6 @@ A policy is normally put back before an added one is deleted, so that no permiss
 saved a user's policy of 1,500 characters under another name, the two do not fit, and hers is deleted first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final

@@ -4,8 +4,6 @@ A principal is a role, group or user, and `kind` says which. An `AWS::IAM::Polic
 document on each principal, so each copy can drift by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """IAM roles, users and groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

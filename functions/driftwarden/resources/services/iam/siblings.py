@@ -1,7 +1,5 @@
 """Policies and memberships that other resources of the stack give to a role, user or group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

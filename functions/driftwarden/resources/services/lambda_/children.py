@@ -3,8 +3,6 @@
 A qualifier is the alias or version that a child belongs to. `$LATEST` stands for the function itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 

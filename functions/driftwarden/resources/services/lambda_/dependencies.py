@@ -1,7 +1,5 @@
 """The settings of functions and aliases that depend on each other."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.core.model import Properties

@@ -1,7 +1,5 @@
 """Lambda event source mappings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

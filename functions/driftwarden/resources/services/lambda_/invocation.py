@@ -1,7 +1,5 @@
 """The settings for asynchronous invocations of a function. The physical id is `function|qualifier`."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT

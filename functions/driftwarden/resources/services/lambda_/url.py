@@ -1,7 +1,5 @@
 """Lambda function URLs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

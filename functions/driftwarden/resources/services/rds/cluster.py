@@ -1,7 +1,5 @@
 """Database clusters and their subnet groups."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any, Final

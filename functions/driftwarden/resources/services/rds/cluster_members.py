@@ -3,8 +3,6 @@
 For example, a member reports its cluster's `BackupRetentionPeriod`. A change is not drift of the member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Declarations shared by Amazon RDS, Amazon DocumentDB and Amazon Neptune."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT

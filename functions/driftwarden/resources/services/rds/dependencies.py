@@ -4,8 +4,6 @@ A `Dependency` applies when a revert changes a field in `on` and the result meet
 first argument must then change too.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties

@@ -1,7 +1,5 @@
 """Declarations shared by Amazon DocumentDB and Amazon Neptune."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Global clusters. The changes from joining one, or from a switchover to another region, are not drift."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from driftwarden.core.arns import find_arn

@@ -5,8 +5,6 @@ the template's value (`declared`), the value to compare with (`expected`) and th
 member is an instance that belongs to a cluster.
 """
 
-from __future__ import annotations
-
 from driftwarden.core.model import ABSENT
 from driftwarden.resources.services.rds.cluster_members import (
     is_left_to_cluster,

@@ -1,7 +1,5 @@
 """ModifyDBInstance and ModifyDBCluster writes, with their revert warnings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final

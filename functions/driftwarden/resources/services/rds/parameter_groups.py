@@ -1,7 +1,5 @@
 """The parameter groups of DB instances and clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Proxies, their endpoints and target groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final

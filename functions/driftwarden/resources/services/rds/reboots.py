@@ -3,8 +3,6 @@
 Source: the ModifyDBInstance and ModifyDBClusterParameterGroup references of each service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The watched fields of RDS, DocumentDB and Neptune databases."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

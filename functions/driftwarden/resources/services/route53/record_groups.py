@@ -1,7 +1,5 @@
 """Route 53 record sets that are declared in a group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Look up Route 53 record sets, and build the requests that write them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 

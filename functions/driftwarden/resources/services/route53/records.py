@@ -1,7 +1,5 @@
 """Route 53 record sets that are declared singly."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ A template can name a CloudFront origin access identity as `{"CanonicalUser": ID
 `{"AWS": ARN}`. The reader converts it back, so that the rewrite is not drift.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

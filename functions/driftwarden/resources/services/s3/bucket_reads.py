@@ -1,7 +1,5 @@
 """The API calls that read a bucket."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ S3 replaces each configuration as a whole, and stores fields that CloudFormation
 rules are therefore resent as S3 returned them, and drifted rules keep their unmodeled fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The writes that revert an S3 bucket, and their order. `bucket.py` assigns them to properties."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final

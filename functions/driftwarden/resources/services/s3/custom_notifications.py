@@ -5,8 +5,6 @@ created, so the expected notifications are the bucket's own and those of such re
 from its template or were recorded after a deploy, possibly before the custom resource last ran.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple

@@ -3,8 +3,6 @@
 Source: CloudWatch Logs User Guide, "Logs sent to Amazon S3".
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

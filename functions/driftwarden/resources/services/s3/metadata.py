@@ -1,7 +1,5 @@
 """S3 Metadata tables and attribute-based access control (ABAC)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from driftwarden.resources.services.s3.owner import OWN_BUCKET

@@ -1,7 +1,5 @@
 """Convert a bucket's event notifications between the S3 API and CloudFormation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

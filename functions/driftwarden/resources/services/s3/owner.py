@@ -6,8 +6,6 @@ its own (aws/aws-cdk#31885). Every request for a stack's bucket therefore names 
 `OWNER_CHECK` looks for other evidence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -4,8 +4,6 @@
 converter reads an API value, and `to_request_value` converts in the other direction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

@@ -3,8 +3,6 @@
 SNS stores a topic's `DeliveryStatusLogging` as flat attributes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 The nested statements of rules are converted from the API's format to CloudFormation's.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Mapping

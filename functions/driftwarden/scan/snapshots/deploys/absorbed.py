@@ -8,8 +8,6 @@ is live then. We call such an edit *absorbed*. For example, someone changes an u
 back into an in-memory copy of the capture, so that 60 is reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -7,8 +7,6 @@ size differs between the two reads, so the earlier size stays expected and the e
 In short: trust the new read only where the update explains it, and never expect the value of an open finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

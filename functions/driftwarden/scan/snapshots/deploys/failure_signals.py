@@ -9,8 +9,6 @@ is not drift. A live 90 matches none, so it is an edit. If neither the snapshot 
 earlier value, 90 could be that value, and remains in doubt.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

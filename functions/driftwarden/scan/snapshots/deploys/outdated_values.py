@@ -6,8 +6,6 @@ It is not an edit, because the last scan before the update recorded it as correc
 (`values/correct_values.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import datetime

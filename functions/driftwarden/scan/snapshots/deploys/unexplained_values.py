@@ -7,8 +7,6 @@ A value comes either from a scan's own read, or from what cdkd recorded after th
 two are returned separately, because later scans must be told where to override the capture (`absorbed.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial

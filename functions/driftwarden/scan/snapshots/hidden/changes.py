@@ -10,8 +10,6 @@ example when a read is denied. So it is hashed even while it is known.
 This module selects the values, and `HashChecker` judges each of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

@@ -15,8 +15,6 @@ A *revision* identifies one update of the other stack. An entry is stored withou
 is a finding, so that no later update can explain the edit.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace

@@ -8,8 +8,6 @@ cdkd's state does not show that a secret has changed, so there a write shortly b
 the only sign of a rotation.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import dataclass
 from datetime import timedelta

@@ -7,8 +7,6 @@ is *retained*: it is added to the scan's differences again, so that it still cou
 This module matches findings to resources and collects the results. `decision.py` decides about each finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -10,8 +10,6 @@ was undone. If `declared` differs, the template changed, and may now say 60.
 An *attachment* is another resource that adds to one of this resource's lists, as a policy does for a role.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

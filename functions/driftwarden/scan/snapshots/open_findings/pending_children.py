@@ -6,8 +6,6 @@ would close one finding and open another, so the child is recognized by the fiel
 unconfirmed (*pending*) subscriptions are numbered, so the paths of the others can change too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from driftwarden.core.formatting.paths import format_path

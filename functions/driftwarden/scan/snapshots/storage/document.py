@@ -51,14 +51,14 @@ class DeployStamp(LenientModel):
     deployed_at: str = ""
     declarations: dict[str, str]
 
-    def may_be_updated_since(self, before: "DeployStamp") -> bool:
+    def may_be_updated_since(self, before: DeployStamp) -> bool:
         """Return whether a stack update may have written the resource since the stamp `before`.
 
         cdkd records no time per resource, so any change to its state file counts.
         """
         return (self.deployed_at or self.state_etag) != (before.deployed_at or before.state_etag)
 
-    def is_updated_since(self, before: "DeployStamp") -> bool:
+    def is_updated_since(self, before: DeployStamp) -> bool:
         """Return whether a stack update has certainly changed the resource since the stamp `before`."""
         return self.may_be_updated_since(before) and self.revision != before.revision
 
@@ -247,7 +247,7 @@ class FailureSnapshot(LenientModel):
     revision: str
     values: tuple[FailureValue, ...] = ()
     unread_paths: tuple[tuple[str | int, ...], ...] = ()
-    last_deployed: "ResourceSnapshot | None" = None
+    last_deployed: ResourceSnapshot | None = None
 
 
 class ResourceSnapshot(LenientModel):

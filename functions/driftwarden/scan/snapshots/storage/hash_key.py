@@ -6,8 +6,6 @@ stores that key in encrypted form. Later scans decrypt it, so that their hashes 
 comparable.
 """
 
-from __future__ import annotations
-
 import logging
 from base64 import b64encode
 from functools import cached_property

@@ -8,8 +8,6 @@ Nested stacks can pass secrets to each other, so the hashes of the other stacks 
 stacks (its *relatives*) are loaded too.
 """
 
-from __future__ import annotations
-
 import logging
 from base64 import b64decode
 from collections.abc import Callable, Sequence

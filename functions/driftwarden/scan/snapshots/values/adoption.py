@@ -9,8 +9,6 @@ critical, so the snapshot expects no rotation, and the comparison that follows r
 would be adopted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

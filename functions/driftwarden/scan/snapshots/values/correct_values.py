@@ -7,8 +7,6 @@ shows that 30 was correct before the update, so `deploys/outdated_values.py` doe
 A value that contains a secret gets no hash, so it is reported as usual.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final

@@ -8,8 +8,6 @@ A summary has only hashes of the declared values. Its undeclared values come fro
 from the values that cdkd recorded after the stack update (cdkd's capture).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ So the snapshot also notes which paths had drifted when the default appeared. On
 restored and the matcher is gone, the snapshot expects no matcher again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -8,8 +8,6 @@ To prevent that, a finding stores a hash of each edited field. The hash covers t
 indexes, and its value as a snapshot would store it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any

@@ -5,8 +5,6 @@ the inherited tags would then look like edits. The snapshot has only hashes, so 
 it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from driftwarden.core.model import ResourceState

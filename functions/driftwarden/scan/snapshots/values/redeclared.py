@@ -5,8 +5,6 @@ template. If AWS keeps 60, it is now an undeclared value, and the new snapshot w
 finding's hashes identify 60 as the reported edit, so the snapshot expects the default or 30 instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

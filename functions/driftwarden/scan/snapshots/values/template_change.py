@@ -9,8 +9,6 @@ A template also sets values by omitting them. If it declares an access point's
 are turned off.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any

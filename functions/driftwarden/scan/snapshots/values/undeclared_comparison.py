@@ -9,8 +9,6 @@ The snapshot has hashes in place of secrets. It has a mask where the expected va
 matches any value, and a later read replaces it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date

@@ -6,8 +6,6 @@ stores that, so that the old acceptance does not suppress the same edit if someo
 No function modifies its arguments. A mask in `deploy.undeclared_values` matches any value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Certificate Manager certificates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

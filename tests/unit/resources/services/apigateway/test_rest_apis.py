@@ -1,7 +1,5 @@
 """Readers of REST API resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Integrations, routes and authorizers of HTTP and WebSocket APIs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

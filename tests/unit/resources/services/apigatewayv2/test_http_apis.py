@@ -1,7 +1,5 @@
 """HTTP and WebSocket APIs."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.model import DeletedResource, ReadFailure, UnsupportedResource

@@ -1,7 +1,5 @@
 """AppSync APIs, data sources, resolvers and keys."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

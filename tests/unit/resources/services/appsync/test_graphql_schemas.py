@@ -1,7 +1,5 @@
 """AppSync GraphQL schemas, which the API reformats."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Auto Scaling groups, with their hooks, traffic sources and notifications."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

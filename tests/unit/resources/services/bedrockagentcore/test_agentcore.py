@@ -1,7 +1,5 @@
 """Bedrock AgentCore runtimes and evaluators."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

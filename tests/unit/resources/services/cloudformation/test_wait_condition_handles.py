@@ -1,7 +1,5 @@
 """CloudFormation's own resources."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import LiveResource
 from tests.support.resources.responses import ResourceReader, StubResponses
 

@@ -1,7 +1,5 @@
 """CloudFront distributions: `{Quantity, Items}` wrappers become the lists of CloudFormation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

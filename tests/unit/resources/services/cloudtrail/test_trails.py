@@ -1,7 +1,5 @@
 """CloudTrail trails."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """CloudWatch metric alarms."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

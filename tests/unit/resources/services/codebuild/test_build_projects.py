@@ -1,7 +1,5 @@
 """CodeBuild projects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """CodeCommit repositories."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Cognito user pools."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Data Lifecycle Manager policies."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.model import LiveResource, ReadFailure

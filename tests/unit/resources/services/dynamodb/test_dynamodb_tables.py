@@ -1,7 +1,5 @@
 """DynamoDB tables."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

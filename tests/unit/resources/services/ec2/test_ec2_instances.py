@@ -1,7 +1,5 @@
 """EC2 instances and their volumes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """VPCs, subnets, gateways and routes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

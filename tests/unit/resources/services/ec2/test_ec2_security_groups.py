@@ -1,7 +1,5 @@
 """Security groups: permissions become flat rules, one per source."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from driftwarden.core.model import LiveResource

@@ -1,7 +1,5 @@
 """Standalone ingress rules and network ACL entries."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

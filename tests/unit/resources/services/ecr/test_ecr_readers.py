@@ -1,7 +1,5 @@
 """ECR repositories."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """ECS clusters, services and task definitions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

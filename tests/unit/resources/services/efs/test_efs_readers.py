@@ -1,7 +1,5 @@
 """EFS file systems, access points and mount targets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Load balancers, target groups and listeners."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

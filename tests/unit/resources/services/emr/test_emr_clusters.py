@@ -1,7 +1,5 @@
 """EMR clusters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """EventBridge rules and event buses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

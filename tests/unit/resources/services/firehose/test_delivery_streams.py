@@ -1,7 +1,5 @@
 """Firehose delivery streams."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

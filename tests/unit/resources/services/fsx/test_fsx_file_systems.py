@@ -1,7 +1,5 @@
 """FSx file systems of every kind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

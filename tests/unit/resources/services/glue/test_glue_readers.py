@@ -1,7 +1,5 @@
 """The Glue data catalog, and jobs, crawlers, triggers and workflows."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Inline policies as resources, managed policies, instance profiles and access keys."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

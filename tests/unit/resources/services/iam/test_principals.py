@@ -1,7 +1,5 @@
 """Readers for IAM roles, users and groups."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Kinesis streams and their consumers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

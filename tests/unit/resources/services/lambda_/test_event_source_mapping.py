@@ -1,7 +1,5 @@
 """Reader for Lambda event source mappings."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Lambda functions and layer versions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Readers for Lambda permissions, function URLs and invoke configs."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

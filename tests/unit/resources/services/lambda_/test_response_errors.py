@@ -1,7 +1,5 @@
 """A value that Lambda replaces with an error in a successful response is reported as not compared."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

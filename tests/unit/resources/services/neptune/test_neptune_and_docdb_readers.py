@@ -1,7 +1,5 @@
 """Readers for Neptune and DocumentDB, whose properties differ from those of RDS."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import LiveResource
 from tests.support.resources.responses import ResourceReader, StubResponses
 

@@ -1,7 +1,5 @@
 """RDS database instances."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

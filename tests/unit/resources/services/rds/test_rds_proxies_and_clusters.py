@@ -1,7 +1,5 @@
 """RDS clusters, subnet groups and proxies."""
 
-from __future__ import annotations
-
 import pytest
 
 from driftwarden.core.model import DeletedResource, LiveResource, ReadFailure, UnsupportedResource

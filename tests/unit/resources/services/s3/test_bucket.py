@@ -1,7 +1,5 @@
 """Reader for S3 buckets, including missing and denied configurations."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

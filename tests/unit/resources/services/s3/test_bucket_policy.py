@@ -1,7 +1,5 @@
 """Reader for S3 bucket policies, including the principals that S3 rewrites."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Directory buckets, table buckets with their tables, and vector buckets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

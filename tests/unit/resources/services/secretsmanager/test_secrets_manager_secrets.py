@@ -1,7 +1,5 @@
 """Secrets Manager secrets."""
 
-from __future__ import annotations
-
 from driftwarden.core.model import LiveResource
 from tests.support.resources.responses import ResourceReader, StubResponses
 

@@ -1,7 +1,5 @@
 """Cloud Map namespaces and services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

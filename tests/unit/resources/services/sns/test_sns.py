@@ -1,7 +1,5 @@
 """Topics, topic policies and subscriptions."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Systems Manager parameters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

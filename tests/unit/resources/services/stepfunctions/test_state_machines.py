@@ -1,7 +1,5 @@
 """Step Functions state machines."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

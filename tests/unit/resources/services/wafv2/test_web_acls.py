@@ -1,7 +1,5 @@
 """WAF web ACLs."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which undeclared values a deploy renews, and which earlier ones stay expected."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

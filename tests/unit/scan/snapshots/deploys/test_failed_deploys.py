@@ -1,7 +1,5 @@
 """A failed deploy explains what the first scan after it shows, and nothing that changes later."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The signal that a failed operation left a value, and what later scans remember of it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A deploy that AWS is still applying is no drift, and hides no edit."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

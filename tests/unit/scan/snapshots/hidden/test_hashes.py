@@ -1,7 +1,5 @@
 """How the hashes of hidden values are selected, compared and stored."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

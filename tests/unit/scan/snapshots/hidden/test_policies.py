@@ -1,7 +1,5 @@
 """Another stack's policy with a hidden part is trusted only while its hash stays the same."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A changed hidden value is adopted only after a deploy of its resource, and only if it is not critical."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which acceptances are in force, and when a scan proves that one has ended."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

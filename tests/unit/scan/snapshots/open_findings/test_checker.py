@@ -1,7 +1,5 @@
 """Which findings of earlier scans end, stay open, or continue under another path or logical id."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When a template that declares an edit also closes the findings of the values that AWS derived from it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

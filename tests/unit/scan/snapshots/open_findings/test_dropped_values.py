@@ -1,7 +1,5 @@
 """A finding ends when the template and the resource have both dropped its value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

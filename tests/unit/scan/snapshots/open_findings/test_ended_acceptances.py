@@ -1,7 +1,5 @@
 """An acceptance ends when the template's or the earlier value returns, and the same edit is then new."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """How the end of a finding is named."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When the lack of a difference proves that a finding has ended."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Loading and saving a snapshot, its backup, its key and the hashes of its secrets."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from dataclasses import replace

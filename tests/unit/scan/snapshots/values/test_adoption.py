@@ -1,7 +1,5 @@
 """No critical value is adopted at a first read, after a replacement or an upgrade, or as AWS's own."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

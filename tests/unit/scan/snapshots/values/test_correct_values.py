@@ -1,7 +1,5 @@
 """Which values a scan records as correct, and which of them a running deploy has not replaced yet."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock

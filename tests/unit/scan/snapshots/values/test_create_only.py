@@ -1,7 +1,5 @@
 """A create-only value that appears after the first scan is an edit if the service's own API can set it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

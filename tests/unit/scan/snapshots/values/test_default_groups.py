@@ -1,7 +1,5 @@
 """The default parameter groups and option groups to which AWS moves a database in a major upgrade."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A default that appears because of an edit can go away with it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which live values are stored, and which of their changes are no edit."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Undeclared values are compared with the snapshot of the last deploy, for both sources."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import Any, ClassVar

@@ -1,7 +1,5 @@
 """After an undo, AWS often says "off" where it said nothing before. That ends the finding."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What a snapshot records about a deploy, and how later scans update it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Values that AWS adds, derives or repeats are no drift in any scan, and a similar edit still is."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
