@@ -426,13 +426,13 @@ def _are_statements(expected: Any, live: Any) -> bool:
 def _is_ambiguous(
     expected: list[Any], live: list[Any], pairs: Pairs, is_same: Callable[[int, int], bool]
 ) -> bool:
-    """Return whether a hidden element also matches an added or edited one, so its partner may be the edit."""
-    hidden = [old for old in pairs if contains_unknown(expected[old])]
-    if not hidden:
+    """Return whether an unknown element also fits an added or edited one, so its partner may be the edit."""
+    unknown = [old for old in pairs if contains_unknown(expected[old])]
+    if not unknown:
         return False
     unchanged = {new for old, new in pairs.items() if is_same(old, new)}
     edited = [new for new in range(len(live)) if new not in unchanged]
-    return any(is_same(old, new) for old in hidden for new in edited)
+    return any(is_same(old, new) for old in unknown for new in edited)
 
 
 def _find_moved(pairs: Pairs) -> list[int]:

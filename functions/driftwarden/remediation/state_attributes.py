@@ -12,7 +12,7 @@ from typing import Any, Final
 from driftwarden.core.model import ABSENT, PropertyPath, ResourceState
 from driftwarden.core.property_paths import get_value, iter_nodes, replace_value
 from driftwarden.core.public_ids import find_state_row
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.canonical.scalars import stringify_scalar
 from driftwarden.resources.schema.store import get_schema
 from driftwarden.resources.skipped import NESTED_STACK_TYPE
@@ -35,7 +35,12 @@ def update_attributes(document: dict[str, Any], record: ResourceState, path: Pro
         old = get_value(row["attributes"], target)
         new = get_value(row["observedProperties"], source)
         earlier = [stringify_scalar(get_value(side, source)) for side in (record.baseline, record.properties)]
-        if old is ABSENT or stringify_scalar(old) not in earlier or is_hidden(old) or is_hidden(new):
+        if (
+            old is ABSENT
+            or stringify_scalar(old) not in earlier
+            or has_unknown_or_masked(old)
+            or has_unknown_or_masked(new)
+        ):
             continue
         if isinstance(old, str) and new is not ABSENT:
             new = stringify_scalar(new)
@@ -60,7 +65,7 @@ def _may_do_harm(document: Mapping[str, Any], row: Mapping[str, Any], old: Any) 
     """Return whether a value that must not change has a word of `old`. A reader may have split it."""
     words = _collect_words(old)
     fixed = [*_iter_shared_outputs(document), *_iter_replacing_values(document, row)]
-    return any(is_hidden(value) or words & _collect_words(value) for value in fixed)
+    return any(has_unknown_or_masked(value) or words & _collect_words(value) for value in fixed)
 
 
 def _iter_shared_outputs(document: Mapping[str, Any]) -> Iterator[Any]:

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.compare.deployed import Deployed
 
-HIDDEN = "{{resolve:ssm:unreadable}}"
+UNREADABLE = "{{resolve:ssm:unreadable}}"
 TEAM = {"Key": "team", "Value": "web"}
 LABEL = {"Key": "label", "Value": "blue"}
 STACK = {"Key": "aws:cloudformation:stack-name", "Value": "Shop"}
@@ -26,10 +26,10 @@ pytestmark = pytest.mark.parametrize("kind", ["AutoScaling::AutoScalingGroup", "
     ids=["untouched", "removed", "changed", "added"],
 )
 def test_only_edits_are_found(kind: str, field: str, live: Any, changed: set[str]) -> None:
-    resource = Deployed(kind, {"Tags": [TEAM, LABEL | {field: HIDDEN}]})
+    resource = Deployed(kind, {"Tags": [TEAM, LABEL | {field: UNREADABLE}]})
     assert resource.scan(None, {"Tags": live})[0] == changed
 
 
 def test_unknown_value_matches_in_another_tag_format(kind: str) -> None:
-    resource = Deployed(kind, {"Tags": [TEAM, LABEL | {"Value": HIDDEN}]})
+    resource = Deployed(kind, {"Tags": [TEAM, LABEL | {"Value": UNREADABLE}]})
     assert resource.scan(None, {"Tags": {"label": "blue", "team": "web"}})[0] == set()

@@ -58,7 +58,7 @@ def scan(*resources: tuple[ResourceState, Any]) -> StackReport:
         ("ApiGateway::Resource", "PathPart", True),
     ],
 )
-def test_hidden_value_is_a_gap_only_if_it_can_be_edited(
+def test_unknown_value_is_a_gap_only_if_it_can_be_edited(
     kind: str, name: str, is_gap: bool, is_secret: bool
 ) -> None:
     (resource,) = scan(declare(kind, (name,), is_secret=is_secret)).resources

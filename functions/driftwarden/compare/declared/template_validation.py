@@ -12,7 +12,7 @@ from driftwarden.compare.declared.schema_values import (
     map_schema_nodes,
 )
 from driftwarden.core.model import Properties
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.schema.types import SchemaPath, Shape, TypeSchema
 
 
@@ -27,7 +27,7 @@ def list_template_violations(schema: TypeSchema, properties: Properties) -> list
     model = map_schema_nodes(properties, schema.root, (), convert)  # CloudFormation converts only scalars.
     violations = []
     for path, shape, value in iter_schema_nodes(model, schema.root, ()):
-        if isinstance(value, str) and is_hidden(value):
+        if isinstance(value, str) and has_unknown_or_masked(value):
             continue
         for problem in _iter_template_problems(value, shape):
             subject = ".".join(path) or "the resource"

@@ -1,7 +1,7 @@
 """Decide whether a live child has the contents that a resource or an SDK call declares.
 
 A child is attached to a parent resource, as a subscription is to a topic. It is given as an item of the
-service's list response. A value is *hidden* if it is secret or unresolved.
+service's list response. A declared value is unknown if it is secret or unresolved.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,12 +13,12 @@ from driftwarden.core.arns import get_root_account
 from driftwarden.core.credential_ids import hash_url
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.properties.canonical.policy import is_policy, normalize_policy
 from driftwarden.resources.spec.children import Child, ChildCollection, DeclaredBy, parse_resource_name
 
-HIDDEN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or an unknown value.")
+PARTLY_UNKNOWN_DECLARATION: Final = Answer.unknown("A declaration contains a secret or an unknown value.")
 _CDK_PHYSICAL_ID: Final = "PHYSICAL:RESOURCEID:"
 """The placeholder that CDK's `AwsCustomResource` replaces with its physical id during a deploy."""
 
@@ -35,8 +35,8 @@ def check_values(declarations: Iterable[DeclaredBy], properties: Properties, chi
 
     if not differing:
         return YES
-    if all(map(is_hidden, differing)):
-        return HIDDEN_DECLARATION
+    if all(map(has_unknown_or_masked, differing)):
+        return PARTLY_UNKNOWN_DECLARATION
     return NO
 
 
@@ -74,7 +74,7 @@ def request_creates_child(
 def _is_same_policy(text: str, policy: Child) -> bool:
     """Compare statements, or only principals if the declared text has parts that a deploy fills in."""
     declared = try_parse_json(text)
-    if is_policy(declared) and not (is_hidden(text) or _CDK_PHYSICAL_ID in text):
+    if is_policy(declared) and not (has_unknown_or_masked(text) or _CDK_PHYSICAL_ID in text):
         return matches_definition(_list_statements(declared), _list_statements(policy))
     principals = iter_strings([statement.get("Principal") for statement in policy["Statement"]])
     return all(_names_principal(text, principal) for principal in principals)

@@ -1,7 +1,7 @@
 """Check live values against another stack's declaration, since no scanner may be watching that stack.
 
 For example, another stack attaches a policy to our bucket. That explains the live policy only while both
-have the same statements. The answer is unknown if the declaration is hidden (secret or unresolved), or if
+have the same statements. The answer is unknown if the declaration has a secret or unresolved part, or if
 that stack's deploy has failed or is running.
 """
 
@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from driftwarden.compare.differ.walk import ResourceDiffer
-from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION, check_values
+from driftwarden.compare.owners.child_contents import PARTLY_UNKNOWN_DECLARATION, check_values
 from driftwarden.compare.owners.controllers import apply_controllers
 from driftwarden.core.answer import NO, YES, Answer, combine_any
 from driftwarden.core.model import UNKNOWN, ForeignResource, ResourceState
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.properties.canonical.policy import is_policy
 from driftwarden.properties.rules.context import ComparisonContext
@@ -56,7 +56,7 @@ def check_candidates(
     Args:
         context: The scanned stack and the others.
         type_names: The types that can declare the value.
-        may_declare: Whether a hidden, failed or unfinished resource could declare it.
+        may_declare: Whether a partly unknown, failed or unfinished resource could declare it.
     """
     answers = []
     for other in iter_declarations(context, *type_names):
@@ -65,7 +65,7 @@ def check_candidates(
         if other.is_deployed.is_unknown:
             answers.append(other.is_deployed)
         else:
-            answers.append(HIDDEN_DECLARATION)
+            answers.append(PARTLY_UNKNOWN_DECLARATION)
     return combine_any([*answers, context.other_stacks.check_unread(*type_names)])
 
 
@@ -85,12 +85,12 @@ def check_child(
 
 
 def check_policy(owner: ResourceState, policy: Any, context: ComparisonContext) -> Answer:
-    """Return whether a policy resource declares a live policy. Unknown if that depends on a hidden part."""
+    """Return whether a policy resource declares a live policy, which its unknown parts can leave open."""
     name = next((name for name in _POLICY_PROPERTIES if name in owner.properties), "")
     declared = try_parse_json(owner.properties.get(name))
     answer = YES
-    if is_hidden(declared):
-        answer = HIDDEN_DECLARATION
+    if has_unknown_or_masked(declared):
+        answer = PARTLY_UNKNOWN_DECLARATION
 
     if is_policy(declared):
         live = _normalize(try_parse_json(policy), is_declared=False)
@@ -114,7 +114,7 @@ def _allow_for_deploy(answer: Answer, owner: ResourceState, context: ComparisonC
     if answer.is_no and isinstance(owner, ForeignResource):
         is_changing = context.other_stacks.check_changing(owner.stack)
         if is_changing.is_no and _has_uncertain_output(owner, context):
-            return HIDDEN_DECLARATION
+            return PARTLY_UNKNOWN_DECLARATION
         return is_changing
     return answer
 
@@ -129,11 +129,11 @@ def _has_uncertain_output(owner: ForeignResource, context: ComparisonContext) ->
 
 
 def _normalize(value: Any, *, is_declared: bool) -> Any:
-    """Return a policy with UNKNOWN for its hidden parts, and one form for all origin access identities."""
+    """Return a policy with UNKNOWN for its unknown parts, and one form for all origin access identities."""
     if isinstance(value, list):
         return [_normalize(item, is_declared=is_declared) for item in value]
     if not isinstance(value, Mapping):
-        if is_declared and is_hidden(value):
+        if is_declared and has_unknown_or_masked(value):
             return UNKNOWN
         return value
     # S3 returns an origin access identity by its ARN, which only a request could map to the canonical user.

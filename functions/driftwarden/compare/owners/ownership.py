@@ -26,7 +26,7 @@ from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import ForeignResource, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
 from driftwarden.core.stacks import StackRef
-from driftwarden.core.unknown_values import has_masked, is_hidden
+from driftwarden.core.unknown_values import has_masked, has_unknown_or_masked
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.properties.canonical.policy import is_policy
 from driftwarden.properties.rules.context import ComparisonResult
@@ -164,7 +164,7 @@ def _may_attach_policy(differ: ResourceDiffer, other: ResourceState) -> bool:
     if other.is_deployed.is_yes:
         return bool(other.id_error)
     targets = [value for value in other.properties.values() if not is_policy(try_parse_json(value))]
-    return is_hidden(targets) or has_policy_resource(differ.record, differ.context.isolate(other))
+    return has_unknown_or_masked(targets) or has_policy_resource(differ.record, differ.context.isolate(other))
 
 
 def _list_foreign_policy_resources(differ: ResourceDiffer, value: Any) -> list[ForeignResource]:

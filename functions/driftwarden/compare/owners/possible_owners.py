@@ -1,6 +1,6 @@
 """Decide whether a value that no stack certainly declares may still belong to one.
 
-For example, another stack declares an ingress rule whose `GroupId` is hidden (secret or unresolved). If a
+For example, another stack declares an ingress rule whose `GroupId` is unknown (secret or unresolved). If a
 live rule of our group has the same ports and source, its owner is unknown.
 """
 
@@ -16,7 +16,7 @@ from driftwarden.core.answer import NO, Answer
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.pairing import ListIndex
 from driftwarden.core.property_paths import map_leaves
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.canonical.document import try_parse_json
 from driftwarden.resources.spec.siblings import MatchOne, list_or_empty
 
@@ -40,7 +40,7 @@ def check_additions(shared: SharedProperty, baseline: Properties, live: Properti
 
 
 def check_value(shared: SharedProperty, value: Any) -> Answer:
-    """Return unknown if a hidden, undeployed or unread resource may declare a part of it, or else no."""
+    """Answer unknown if a partly unknown, undeployed or unread resource may declare part of it, or no."""
     return check_candidates(shared.differ.context, shared.owner_types, partial(_may_declare, shared, value))
 
 
@@ -53,7 +53,7 @@ def find_undeployed_owners(shared: SharedProperty, element: Any) -> list[Resourc
 
 
 def iter_partial_elements(shared: SharedProperty, other: ResourceState) -> Iterator[MatchOne]:
-    """Yield the partly hidden elements that a resource may add to the property."""
+    """Yield the partly unknown elements that a resource may add to the property."""
     for properties in _iter_possible_properties(other.properties, shared.differ.record.physical_id):
         stack = shared.differ.context.isolate(replace(other, properties=properties))
         yield from (item for item in shared.find_declarations(stack) if isinstance(item, MatchOne))
@@ -61,7 +61,7 @@ def iter_partial_elements(shared: SharedProperty, other: ResourceState) -> Itera
 
 def _may_declare(shared: SharedProperty, value: Any, other: ResourceState) -> bool:
     """Return whether a resource would declare a part of `value` once it is deployed and fully known."""
-    if other.is_deployed.is_yes and not is_hidden([other.properties, other.physical_id]):
+    if other.is_deployed.is_yes and not has_unknown_or_masked([other.properties, other.physical_id]):
         return False
     for properties in _iter_possible_properties(other.properties, shared.differ.record.physical_id):
         stack = shared.differ.context.isolate(replace(other, properties=properties))
@@ -69,7 +69,7 @@ def _may_declare(shared: SharedProperty, value: Any, other: ResourceState) -> bo
         if shared.adds_nothing(declarations):
             continue
         if (
-            is_hidden(repr(declarations))
+            has_unknown_or_masked(repr(declarations))
             or shared.remove_declared(value, shared.own_template_value, [stack]) != value
         ):
             return True
@@ -77,17 +77,17 @@ def _may_declare(shared: SharedProperty, value: Any, other: ResourceState) -> bo
 
 
 def _iter_possible_properties(properties: Properties, target: str) -> Iterator[Properties]:
-    """Yield the properties, and then each variant in which one hidden property refers to `target`."""
+    """Yield the properties, and then each variant in which one unknown property refers to `target`."""
 
-    def replace_hidden(leaf: Any) -> Any:
-        if is_hidden(leaf):
+    def replace_unknown(leaf: Any) -> Any:
+        if has_unknown_or_masked(leaf):
             return target
         return leaf
 
     yield properties
     for name, value in properties.items():
-        if is_hidden(value):
-            yield {**properties, name: map_leaves(try_parse_json(value), replace_hidden)}
+        if has_unknown_or_masked(value):
+            yield {**properties, name: map_leaves(try_parse_json(value), replace_unknown)}
             # A whole list, such as `Roles`, can be unknown.
             if isinstance(value, str) and name.endswith("s"):
                 yield {**properties, name: [target]}

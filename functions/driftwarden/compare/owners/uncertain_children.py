@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from driftwarden.compare.owners.child_contents import request_creates_child
 from driftwarden.compare.owners.children import ChildMatcher, list_declared_keys
 from driftwarden.core.credential_ids import hash_url
-from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
+from driftwarden.core.unknown_values import format_unknown, has_unknown, has_unknown_or_masked
 from driftwarden.resources.spec.children import Child, DeclaredBy
 from driftwarden.resources.spec.responses import get_path
 from driftwarden.resources.spec.sdk_calls import find_sdk_calls
@@ -55,19 +55,19 @@ def _list_uncertain_keys(matcher: ChildMatcher, owner_type: DeclaredBy) -> set[s
     """Return the keys of the children that may be declared. An unknown key stands for any child."""
     keys: set[str] = set()
     for record in matcher.resources.find_by_type(owner_type.resource_type):
-        is_target_hidden = False
+        is_target_unknown = False
         if owner_type.parent:
-            is_target_hidden = is_hidden(get_path(record.properties, owner_type.parent))
-        if not (is_target_hidden or matcher.targets_parent(owner_type, record)):
+            is_target_unknown = has_unknown_or_masked(get_path(record.properties, owner_type.parent))
+        if not (is_target_unknown or matcher.targets_parent(owner_type, record)):
             continue
 
         declared = list(list_declared_keys(owner_type, record))
-        keys.update(key for key in declared if is_target_hidden or has_unknown(key))
+        keys.update(key for key in declared if is_target_unknown or has_unknown(key))
         if record.id_error and owner_type.child_key == "Arn":
             # The id was not translated, so it can be the child's name instead of its ARN.
             keys.update(declared)
         is_id_masked = record.physical_id == "***"
-        if is_id_masked or (record.id_error and is_hidden(declared)):
+        if is_id_masked or (record.id_error and has_unknown_or_masked(declared)):
             # Nothing tells which child this resource declares, so it may be any of them.
             keys.add(format_unknown(record.logical_id))
     return keys

@@ -18,7 +18,7 @@ from driftwarden.core.formatting.names import format_untrusted
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.core.model import ABSENT, PropertyPath
 from driftwarden.core.property_paths import get_value, iter_nodes, iter_strings
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.keep.patching.list_plan import Element, order_list_operations, plan_list_change
 from driftwarden.keep.template.draft import TemplateDraft
 from driftwarden.keep.template.expression_inputs import list_inputs
@@ -154,7 +154,7 @@ class ExpressionEditor:
         self.operations.append(TemplateOperation(path, elements))
 
     def _replace_whole_value(self, path: PropertyPath, expression: Any, old: Any, new: Any) -> None:
-        if is_hidden(old):
+        if has_unknown_or_masked(old):
             raise Refusal(
                 "The value comes from a dynamic reference", "Change it in the service that stores it"
             )
@@ -176,7 +176,7 @@ class ExpressionEditor:
         self.operations.append(TemplateOperation(path, written))
 
     def _to_expression(self, value: Any, old_expression: Any = None) -> Any:
-        if is_hidden(value):
+        if has_unknown_or_masked(value):
             raise Refusal("The new value would contain a secret, a dynamic reference or an unknown value")
         return self._build_expression(value, old_expression)
 
@@ -310,7 +310,7 @@ def check_known_syntax(expression: Any) -> None:
 
 def _check_function_replaceable(expression: Any, old: Any) -> None:
     """Refuse to replace a function whose result is secret, unknown or a whole document."""
-    if is_hidden(old):
+    if has_unknown_or_masked(old):
         raise Refusal("The file builds the value from a secret, or from a value that is unknown")
     is_json_object = isinstance(try_parse_json(old), Mapping)
     is_multiline = isinstance(old, str) and "\n" in old.strip()

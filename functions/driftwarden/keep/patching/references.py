@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import iter_strings, map_leaves
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.keep.patching.lost_references import check_keeps_references
 from driftwarden.keep.stack_names.identifiers import AWS_TERMS, Identifier, IdentifierKind
 from driftwarden.keep.stack_names.stack_identifiers import StackIdentifiers
@@ -115,7 +115,7 @@ class ReferenceBuilder:
 
         for expression in expressions:
             text = self._draft.evaluator.evaluate(expression)
-            if isinstance(text, str) and re.search(r"\w", text) and not is_hidden(text):
+            if isinstance(text, str) and re.search(r"\w", text) and not has_unknown_or_masked(text):
                 yield Identifier(text, expression, IdentifierKind.INPUT)
 
     def _is_usable(self, item: Identifier) -> bool:

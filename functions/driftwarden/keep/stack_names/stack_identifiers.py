@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.keep.stack_names.identifiers import (
     DISTINCTIVE,
     UNKNOWN_CONDITION,
@@ -99,7 +99,7 @@ class StackIdentifiers:
         declared_names = _list_declared_names(record)
         for expression in expressions:
             text = self.draft.evaluator.evaluate(expression)
-            if isinstance(text, str) and DISTINCTIVE.fullmatch(text) and not is_hidden(text):
+            if isinstance(text, str) and DISTINCTIVE.fullmatch(text) and not has_unknown_or_masked(text):
                 has_declared_name = any(name in text for name in declared_names)
                 yield Identifier(
                     text, expression, origin, condition=condition, has_declared_name=has_declared_name
@@ -151,7 +151,11 @@ def _iter_input_identifiers(draft: TemplateDraft) -> Iterator[Identifier]:
         value = draft.evaluator.evaluate(expression)
         value_in_other_stack = second_stack.evaluate(expression)
         for text in iter_strings(value):
-            if text in iter_strings(value_in_other_stack) or is_hidden(text) or GENERIC_VALUE.fullmatch(text):
+            if (
+                text in iter_strings(value_in_other_stack)
+                or has_unknown_or_masked(text)
+                or GENERIC_VALUE.fullmatch(text)
+            ):
                 continue
             is_whole_value = text == value  # The expression for a list cannot replace one element.
             yield Identifier(

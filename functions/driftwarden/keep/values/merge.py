@@ -12,7 +12,7 @@ from driftwarden.core.arns import get_root_account
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.pairing import list_unpaired
 from driftwarden.core.property_paths import map_leaves
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.keep.values.declared_values import to_declared_value
 from driftwarden.keep.values.pairing import normalize, pair_elements, wrap_in_list
 from driftwarden.properties.canonical.document import try_parse_json
@@ -92,7 +92,7 @@ class DeclarationMerger:
             if normalize(declared) in (normalize(live), account):
                 return True
 
-        declared = map_leaves(declared, _replace_hidden)
+        declared = map_leaves(declared, _replace_unknown)
         is_equivalent = self._differ.is_equivalent(prop, declared, live)
         return is_equivalent and not any(self._undeclared.find_inside(prop, declared, live))
 
@@ -106,8 +106,8 @@ class DeclarationMerger:
         return is_unset or normalize(declared) == normalize(prop.get_default())
 
 
-def _replace_hidden(leaf: Any) -> Any:
+def _replace_unknown(leaf: Any) -> Any:
     """Return UNKNOWN, which matches any live value, for a secret or an unresolved value."""
-    if is_hidden(leaf):
+    if has_unknown_or_masked(leaf):
         return UNKNOWN
     return leaf

@@ -6,7 +6,7 @@ from typing import Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.core.property_paths import iter_strings
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.spec.children import parse_resource_name
 from driftwarden.resources.spec.protocols import ResourceRead
 from driftwarden.resources.spec.reads import Call
@@ -66,7 +66,7 @@ def _find_classic_web_acls(record: ResourceState, stack: SiblingLookup) -> Itera
 
 
 def _is_classic_web_acl(acl_id: Any, arn: str) -> bool:
-    return ":waf-regional:" in arn and (is_hidden(acl_id) or arn.endswith(f"/{acl_id}"))
+    return ":waf-regional:" in arn and (has_unknown_or_masked(acl_id) or arn.endswith(f"/{acl_id}"))
 
 
 def build_web_acl_field(read_from: str) -> WatchedField:

@@ -15,7 +15,7 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.formatting.truncate import shorten
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value
-from driftwarden.core.unknown_values import format_unknown, is_hidden
+from driftwarden.core.unknown_values import format_unknown, has_unknown_or_masked
 from driftwarden.resources.spec.expansion import ExpansionInput
 from driftwarden.resources.spec.openapi_fields import (
     as_list,
@@ -67,7 +67,7 @@ class OpenApiDefinition:
     def _substitute_variables(self, value: Any) -> Any:
         """Replace variables such as `${AWS::Region}`, drop null fields, and make functions unknown."""
         if isinstance(value, Mapping):
-            if is_hidden(list(value)):
+            if has_unknown_or_masked(list(value)):
                 raise ValueUnavailable("a key of the definition is a reference or an unknown value")
             if any(key.startswith("Fn::") for key in value) or list(value) == ["Ref"]:
                 return format_unknown("the definition contains an unresolved function or transform")
@@ -131,7 +131,7 @@ class OpenApiDefinition:
             return ""
 
         base = self._find_declared_base_path()
-        if is_hidden(base) or (base and mode not in ("prepend", "split")):
+        if has_unknown_or_masked(base) or (base and mode not in ("prepend", "split")):
             raise ValueUnavailable("the base path of the definition cannot be determined")
 
         base = urlsplit(base).path.strip("/")

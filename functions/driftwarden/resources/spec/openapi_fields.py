@@ -13,7 +13,7 @@ from typing import Any, Final
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import ABSENT, Properties
 from driftwarden.core.property_paths import get_value
-from driftwarden.core.unknown_values import format_unknown, has_unknown, is_hidden
+from driftwarden.core.unknown_values import format_unknown, has_unknown, has_unknown_or_masked
 
 LAMBDA_AUTHORIZER_TYPES: Final = {"TOKEN": "CUSTOM", "REQUEST": "CUSTOM"}
 """The types of Lambda authorizers, with the `AuthorizationType` of an operation that uses one."""
@@ -67,7 +67,7 @@ def as_list(value: Any) -> list[Any]:
 
 def as_text(value: Any) -> str:
     """Return a known scalar as text. Raises ValueUnavailable for other values."""
-    if isinstance(value, str | int | float) and not is_hidden(value):
+    if isinstance(value, str | int | float) and not has_unknown_or_masked(value):
         return str(value)
     raise _build_error(value)
 
@@ -98,7 +98,7 @@ def select_fields(fields: Properties, *names: str) -> dict[str, Any]:
         value: Any = fields.get(name)
         if isinstance(value, Mapping):
             value = {key: item for key, item in value.items() if is_set(item)}
-        elif name in _ENUM_FIELDS and isinstance(value, str) and not is_hidden(value):
+        elif name in _ENUM_FIELDS and isinstance(value, str) and not has_unknown_or_masked(value):
             value = value.upper()
         elif name in _VERSION_FIELDS and str(value) in ("1", "2", "1.0", "2.0"):
             value = f"{float(value):.1f}"

@@ -13,7 +13,7 @@ from driftwarden.core.formatting.paths import parse_path
 from driftwarden.core.model import Properties
 from driftwarden.core.property_paths import iter_strings
 from driftwarden.core.rules.value_patterns import iter_matches
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.spec.children import (
     Child,
     ValuePairs,
@@ -65,7 +65,7 @@ def pair_sets(*paths: str, camel_case: bool = False, default: str = "") -> Value
             live = list_values(child, live_path)
             # A whole list or object can be unknown, and then has no fields to select.
             whole = properties.get(str(parse_path(path)[0]))
-            if declared != live and is_hidden(whole):
+            if declared != live and has_unknown_or_masked(whole):
                 yield whole, live
             else:
                 yield declared, live

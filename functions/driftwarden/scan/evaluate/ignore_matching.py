@@ -3,7 +3,7 @@
 One rule can cover the whole finding. If the value has several changed parts, such as two statements of a
 policy, rules with longer paths can instead cover each part. One uncovered part keeps the finding visible.
 
-A finding is hidden whether or not the rule pins its value, such as one policy ARN. Hiding a high finding
+A finding is suppressed whether or not the rule pins its value, such as one policy ARN. Hiding a high finding
 normally causes a notice. A pinned value needs none, because the alert about the new rule already named it.
 
 Terms:

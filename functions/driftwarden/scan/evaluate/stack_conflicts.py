@@ -27,7 +27,7 @@ from driftwarden.core.model import (
 )
 from driftwarden.core.policy_copies import DOCUMENT, is_in_document
 from driftwarden.core.stacks import StackId, StackRef
-from driftwarden.core.unknown_values import has_masked, is_hidden
+from driftwarden.core.unknown_values import has_masked, has_unknown_or_masked
 from driftwarden.properties.canonical.policy import has_statements
 from driftwarden.properties.rules.elements import get_element
 from driftwarden.read.api import create_read_context, run_read
@@ -53,7 +53,7 @@ class ConflictFinder:
         conflict = ""
         if writers := dict(self._iter_policy_writers(difference)):
             stack = min(writers)
-            verb = "may declare" if is_hidden(writers[stack]) else "declares"
+            verb = "may declare" if has_unknown_or_masked(writers[stack]) else "declares"
             if has_masked(list(writers.values())):  # This scan cannot redact another stack's secret.
                 difference = replace(difference, hides_values=True)
             conflict = (
@@ -91,7 +91,7 @@ class ConflictFinder:
 
     def _may_declare(self, other: ForeignResource, live: Properties) -> bool:
         """A secret or unresolved part of the other stack's document matches any value."""
-        if is_hidden(other.properties.get(DOCUMENT)):
+        if has_unknown_or_masked(other.properties.get(DOCUMENT)):
             return not check_policy(other, live.get(DOCUMENT), self._scanner.context).is_no
         return declares_value(self._differ, other, DOCUMENT, live)
 

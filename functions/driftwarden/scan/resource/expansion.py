@@ -18,7 +18,7 @@ from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import Properties, PropertyPath, ResourceState, UnknownValue
 from driftwarden.core.property_paths import iter_leaves
-from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_unknown, is_hidden
+from driftwarden.core.unknown_values import UNKNOWN_PREFIX, format_unknown, has_unknown, has_unknown_or_masked
 from driftwarden.properties.rules.context import ComparisonContext
 from driftwarden.resources.registry import get_declaration
 from driftwarden.resources.spec.expansion import Expansion, parse_s3_location
@@ -84,7 +84,7 @@ class _Expander:
 
     def read_text(self) -> str:
         location = self.record.properties[self.document_property]
-        if is_hidden(location):
+        if has_unknown_or_masked(location):
             raise ValueUnavailable(
                 "the document's S3 location contains a reference, a secret or an unknown value"
             )

@@ -32,8 +32,8 @@ and save nothing. `memory.py` and `live.py` connect `reconcile` to AWS. It runs 
    (`values/deploy_snapshots.py`), but keep the earlier values whose change the update does not explain
    (`deploys/deploy_change.py`, `deploys/absorbed.py`).
 2. Compare (`read_comparison.py`) the undeclared values with the stored values
-   (`values/undeclared_comparison.py`), and the unknown values with their hashes (`hidden/changes.py`,
-   `hidden/policies.py`).
+   (`values/undeclared_comparison.py`), and the unknown values with their hashes (`unknown/changes.py`,
+   `unknown/policies.py`).
 3. Set aside the changes that are not edits: values that a stack update changed indirectly
    (`side_effect_filter.py`), that a failed update left behind (`deploys/failed_stacks.py`), that AWS is still
    applying (`deploys/pending.py`), or that this release of Driftwarden reads for the first time
@@ -44,10 +44,10 @@ and save nothing. `memory.py` and `live.py` connect `reconcile` to AWS. It runs 
 
 A scan without a snapshot takes only the steps in `without_snapshot.py`.
 
-Each folder imports only those below it. In names, "deploy" means a stack update and "hidden" means unknown.
+Each folder imports only those below it. In names, "deploy" means a stack update.
 
     deploys/        Looks for indications that a stack update, even a failed one, set a value.
-    hidden/         Compares hashes where a declared value is unknown.
+    unknown/        Compares hashes where a declared value is unknown.
     open_findings/  Decides whether earlier findings can close, and whether acceptances still apply.
     values/         Selects, compares and updates the values that a snapshot keeps.
     storage/        Defines the stored format (`document.py`), and reads and writes it with its HMAC key.

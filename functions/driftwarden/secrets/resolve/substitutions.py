@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties, ResourceState
 from driftwarden.core.property_paths import overlaps
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.canonical.document import apply_substitutions, parse_with_placeholders
 from driftwarden.properties.rules.type_rules import get_type_rules
 from driftwarden.secrets.by_path.aliases import casefold_path, get_ignoring_case
@@ -75,7 +75,7 @@ def substitute_and_parse(
     or a dynamic reference stays in the result, for `substitute_documents` to replace.
     """
     known, _ = _split_substitutions(record, property_name)
-    plain = {name: value for name, value in known.items() if not is_hidden(value)}
+    plain = {name: value for name, value in known.items() if not has_unknown_or_masked(value)}
     return parse_with_placeholders(apply_substitutions(text, plain), parse)
 
 

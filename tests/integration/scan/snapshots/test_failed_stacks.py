@@ -245,9 +245,9 @@ def test_policy_that_the_update_would_rename_is_not_deleted(account: Account, ha
 
 def test_secret_in_an_event_is_not_shown(account: Account, run_scanner: Scanner) -> None:
     secret = "quince9lantern4maple"
-    declared = {"UPSTREAM": {"Ref": "Hidden"}, "MODE": "b"}
+    declared = {"UPSTREAM": {"Ref": "Masked"}, "MODE": "b"}
     live = {"UPSTREAM": secret, "MODE": "a"}
-    stack = account.deploy_function(declared, live, parameters={"Hidden": "****"})
+    stack = account.deploy_function(declared, live, parameters={"Masked": "****"})
     stack.add_event("Worker", {"Environment": {"Variables": live}})
     stack.set_status("UPDATE_FAILED")
     account.set_variables(MODE=secret)

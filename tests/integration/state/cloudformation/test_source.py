@@ -257,9 +257,9 @@ def test_no_echo_follows_parameters_and_outputs_of_nested_stacks(account: Accoun
         "KmsMasterKeyId": {"Fn::GetAtt": "Child.Outputs.Copy"},
         "DelaySeconds": {"Fn::GetAtt": "Child.Outputs.Delay"},
     }
-    nested = (NESTED, child.arn, {"Parameters": {"Plain": {"Ref": "Hidden"}}})
+    nested = (NESTED, child.arn, {"Parameters": {"Plain": {"Ref": "Masked"}}})
     account.cfn.deploy(
-        "Shop", {"Child": nested, "Jobs": (QUEUE, account.url, queue)}, parameters={"Hidden": "****"}
+        "Shop", {"Child": nested, "Jobs": (QUEUE, account.url, queue)}, parameters={"Masked": "****"}
     )
     assert load_queue(account) == {"KmsMasterKeyId": "***", "DelaySeconds": "7"}
     assert load_queue(account, CHILD)["KmsMasterKeyId"] == "***"

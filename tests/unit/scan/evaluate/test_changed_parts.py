@@ -18,7 +18,7 @@ def container(image: str = "app:1", password: str = SECRET, **fields: Any) -> di
 
 
 @pytest.mark.parametrize(
-    ("path", "live", "is_hidden"),
+    ("path", "live", "is_suppressed"),
     [
         ("Layers.vendor", ["a", "vendor", "b"], True),
         ("Layers[1]", ["a", "vendor", "b"], True),
@@ -30,9 +30,9 @@ def container(image: str = "app:1", password: str = SECRET, **fields: Any) -> di
     ],
 )
 def test_rule_for_an_element_hides_a_list_without_other_changes(
-    path: str, live: list[str], is_hidden: bool
+    path: str, live: list[str], is_suppressed: bool
 ) -> None:
-    assert is_quiet(scan(FUNCTION, "Layers", ["a", "b"], live, ignore(path))) is is_hidden
+    assert is_quiet(scan(FUNCTION, "Layers", ["a", "b"], live, ignore(path))) is is_suppressed
 
 
 def test_several_rules_can_cover_one_finding() -> None:
@@ -44,11 +44,13 @@ def test_rule_can_name_the_value_of_a_tag() -> None:
     assert is_quiet(scan("SQS::Queue", "Tags", [pair("team", "a")], [pair("team", "b")], rules))
 
 
-@pytest.mark.parametrize(("password", "is_hidden"), [(SECRET, True), (f"other-{SECRET}", False)])
-def test_rule_for_a_field_does_not_hide_a_changed_secret_beside_it(password: str, is_hidden: bool) -> None:
+@pytest.mark.parametrize(("password", "is_suppressed"), [(SECRET, True), (f"other-{SECRET}", False)])
+def test_rule_for_a_field_does_not_hide_a_changed_secret_beside_it(
+    password: str, is_suppressed: bool
+) -> None:
     before = [container(Name="app")]
     after = [container("app:2", password, Name="app")]
-    assert is_quiet(scan(TASK, CONTAINERS, before, after, ignore(f"{CONTAINERS}.app.Image"))) is is_hidden
+    assert is_quiet(scan(TASK, CONTAINERS, before, after, ignore(f"{CONTAINERS}.app.Image"))) is is_suppressed
 
 
 @pytest.mark.parametrize("expiry", ["", "expires = 2020-01-31"])
@@ -84,7 +86,7 @@ def test_revert_takes_no_part_of_a_live_value() -> None:
 
 
 @pytest.mark.parametrize(("override", "level"), [("critical", "critical"), ("low", "medium")])
-def test_override_can_only_raise_a_hidden_finding(override: str, level: str) -> None:
+def test_override_can_only_raise_a_suppressed_finding(override: str, level: str) -> None:
     rules = ignore("DelaySeconds") + f"[[severity]]\ntype = '*'\nlevel = '{override}'\nreason = 'orders'"
     (finding,) = scan("SQS::Queue", "DelaySeconds", 1, 9, rules).findings
     assert finding.suppression

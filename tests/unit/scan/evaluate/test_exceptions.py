@@ -105,9 +105,11 @@ def test_recipe_and_printed_rule_hide_only_the_vendor(
     pinned = replace(finding, severity=replace(finding.severity, built_in_level=SeverityLevel.HIGH))
     for rules in (RECIPES, "\n".join(format_ignore_rule("Shop", pinned))):
         report = scan(kind, name, before, vendor, rules)
-        (hidden,) = report.findings
-        assert hidden.suppression
-        assert hidden.suppression.pins_value or not hidden.severity.level.is_at_least(SeverityLevel.HIGH)
+        (suppressed,) = report.findings
+        assert suppressed.suppression
+        assert suppressed.suppression.pins_value or not suppressed.severity.level.is_at_least(
+            SeverityLevel.HIGH
+        )
         assert not any("no effect" in warning for warning in report.warnings)
         assert not is_quiet(scan(kind, name, before, intruder, rules))
 

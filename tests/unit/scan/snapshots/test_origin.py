@@ -178,7 +178,7 @@ class TestExplanations:
         assert counts == [1, 0]
 
 
-class TestHiddenValue:
+class TestUnknownValue:
     REFERENCE = "{{resolve:secretsmanager:key}}"
 
     @pytest.fixture
@@ -190,7 +190,7 @@ class TestHiddenValue:
 
     @pytest.mark.parametrize("is_scanned", [True, False])
     @pytest.mark.parametrize(("version", "found"), [("v2", []), ("", ["Environment.Variables.KEY"])])
-    def test_only_an_update_explains_a_hidden_value(
+    def test_only_an_update_explains_an_unknown_value(
         self, function: WatchedResource, version: str, found: list[str], *, is_scanned: bool
     ) -> None:
         if is_scanned:

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 __all__ = ["memory_environment"]
 
-HIDDEN = {"Ref": "Hidden"}
+NO_ECHO = {"Ref": "Masked"}
 SECRET_ROLE = f"arn:aws:iam::{ACCOUNT}:role/quince9lantern4maple"
 
 
@@ -53,7 +53,7 @@ def trust(principal: Any) -> dict[str, Any]:
 
 
 def describe_role(principal: str) -> Value:
-    declared = {"AssumeRolePolicyDocument": trust(HIDDEN)}
+    declared = {"AssumeRolePolicyDocument": trust(NO_ECHO)}
     path = ("AssumeRolePolicyDocument",)
     return Value("AWS::IAM::Role", declared, declared, {path: trust(SECRET_ROLE)}, path, trust(principal))
 
@@ -72,17 +72,17 @@ VALUES = {
     "declared, critical": describe_bucket(PRIVATE | ALLOW, PRIVATE | DENY, "GetObject", "private", "public"),
     "omitted": describe_distribution(),
     "omitted, critical": describe_bucket(ALLOW, DENY, "GetObject", "private", "public"),
-    "hidden": describe_role(f"{SECRET_ROLE}2"),
-    "hidden, critical": describe_role("*"),
+    "unknown": describe_role(f"{SECRET_ROLE}2"),
+    "unknown, critical": describe_role("*"),
     "child": describe_log_group(f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:copy"),
     "child, critical": describe_log_group(ARCHIVE),
 }
 ADOPTED = {
     "no deploy": set(),
-    "deploy": {"omitted", "hidden"},
-    "failed deploy": {"omitted", "hidden"},
+    "deploy": {"omitted", "unknown"},
+    "failed deploy": {"omitted", "unknown"},
     "failed deletion": set(),
-    "rolled-back deploy": {"hidden"},
+    "rolled-back deploy": {"unknown"},
     "another stack's deploy": set(),
 }
 """The values that each signal explains, if they change before the next scan. All others alert."""
@@ -153,7 +153,7 @@ class Shop:
         for path, live in self._value.live.items():
             self._set(path, live)
         resources = {"It": (self._value.resource_type, "it", declared)}
-        return self._account.api.deploy("Shop", resources, parameters={"Hidden": "****"})
+        return self._account.api.deploy("Shop", resources, parameters={"Masked": "****"})
 
     def _set(self, path: tuple[str, ...], live: Any) -> None:
         self._account.resources["it"] = replace_value(self._account.resources["it"], path, live)
@@ -181,7 +181,7 @@ def test_change_before_the_next_scan(monkeypatch: pytest.MonkeyPatch, signal: st
 CRITICAL, LOW = 'level = "critical"', 'level = "low"'
 
 
-@pytest.mark.parametrize("name", ["omitted", "hidden"])
+@pytest.mark.parametrize("name", ["omitted", "unknown"])
 @pytest.mark.parametrize("signal", ["deploy", "failed deploy"])
 def test_value_that_the_rule_file_makes_critical_alerts(
     monkeypatch: pytest.MonkeyPatch, signal: str, name: str
@@ -205,7 +205,7 @@ def test_value_that_the_rule_file_makes_critical_alerts(
         ("omitted", [f'{CRITICAL}\nstack = "Team"'], True),
         ("omitted", [f'{CRITICAL}\nrule = "P-SG-ADMIN"'], True),
         ("omitted", [f"{CRITICAL}\nexpires = 2020-01-01"], True),
-        ("hidden", [f'{CRITICAL}\nvalue = "*quince9*"'], True),  # Otherwise a rule could guess a secret.
+        ("unknown", [f'{CRITICAL}\nvalue = "*quince9*"'], True),  # Otherwise a rule could guess a secret.
     ],
 )
 def test_any_matching_critical_entry_prevents_adoption(
@@ -245,7 +245,7 @@ def test_open_finding_stays_open(monkeypatch: pytest.MonkeyPatch, signal: str, n
         assert (shop.scan(), shop.is_drifted) == ([], True)
 
 
-@pytest.mark.parametrize("name", ["omitted", "hidden"])
+@pytest.mark.parametrize("name", ["omitted", "unknown"])
 def test_edit_in_a_failed_stack_stays_open_after_the_repair(
     monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
@@ -264,7 +264,7 @@ def test_edit_in_a_failed_stack_stays_open_after_the_repair(
     ("name", "reason"),
     [
         ("omitted", "CacheBehaviorSettings.DefaultTTL: adopted. A stack update changed this property"),
-        ("hidden", ": adopted. A stack update changed the resource"),
+        ("unknown", ": adopted. A stack update changed the resource"),
         ("omitted, critical", "AccessRules.GetObject: drift. A stack update changed this property, but"),
     ],
 )
@@ -279,7 +279,7 @@ def test_explain_prints_the_reason_after_later_scans_and_deploys(
     shop.run("deploy")
     shop.change()
     shop.scan()
-    clock.advance(timedelta(hours=1))  # A hidden value is adopted only once CloudTrail can have caught up.
+    clock.advance(timedelta(hours=1))  # An unknown value is adopted only once CloudTrail can have caught up.
     shop.scan()
     output = shop.explain()
     assert reason in output

@@ -25,7 +25,7 @@ from driftwarden.compare.declared.template import is_declared
 from driftwarden.core.keyed_lists import get_element_name
 from driftwarden.core.model import ABSENT, UNKNOWN, Properties, ResourceState
 from driftwarden.core.property_paths import get_value, is_within
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.properties.rules.name_rules import CREDENTIAL
 from driftwarden.properties.rules.properties import WILDCARD, PropertyContext, get_root_context
 from driftwarden.properties.rules.type_rules import get_type_rules
@@ -222,7 +222,7 @@ def _mark_unknown(declared: Any, resolved: Any, *, is_lossy: bool) -> Any:
         return UNKNOWN
     # The template has JSON text here. If a part of it is unknown, the parsed document may be incomplete.
     is_parsed = isinstance(declared, str) and isinstance(resolved, Mapping | list)
-    if is_parsed and is_hidden(declared):
+    if is_parsed and has_unknown_or_masked(declared):
         return UNKNOWN
     return resolved
 
@@ -234,7 +234,7 @@ def _fill_missing(value: Any, *, fallback: Any) -> Any:
             key: _fill_missing(value.get(key, ABSENT), fallback=fallback.get(key, ABSENT))
             for key in {**fallback, **value}
         }
-    if value is ABSENT or (fallback is not ABSENT and is_hidden(value)):
+    if value is ABSENT or (fallback is not ABSENT and has_unknown_or_masked(value)):
         return fallback
     return value
 

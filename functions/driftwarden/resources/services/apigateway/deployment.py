@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from driftwarden.core.model import ABSENT, Properties, PropertyPath
 from driftwarden.core.property_paths import get_value, replace_value
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.services.apigateway.deployment_expected import (
     build_expected_stages,
 )
@@ -48,7 +48,7 @@ def _follow_other_deployments(value: ControlledValue) -> Any:
 def _identify_stage(deployment: Properties, path: PropertyPath) -> str:
     """Identify the stage, which stays when the Serverless Framework renames the deployment at each deploy."""
     names = [deployment.get("RestApiId"), deployment.get("StageName")]
-    if not all(names) or is_hidden(names) or path[-1] == "DeploymentId":
+    if not all(names) or has_unknown_or_masked(names) or path[-1] == "DeploymentId":
         return ""
     return "|".join(map(str, names))
 

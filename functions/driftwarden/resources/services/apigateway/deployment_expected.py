@@ -5,7 +5,7 @@ from typing import Any
 
 from driftwarden.core.errors import ValueUnavailable
 from driftwarden.core.model import Properties
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.services.apigateway.method_settings import (
     ALL_METHODS,
     METHOD_SETTINGS,
@@ -22,7 +22,9 @@ def drop_unset(fields: Properties) -> dict[str, Any]:
 
 def _index_by_key(items: Any, key: Callable[[Properties], str]) -> dict[str, Properties]:
     """Return list elements by key. Raises ValueUnavailable if an element or its key is not known."""
-    if isinstance(items, list) and all(isinstance(item, dict) and not is_hidden(key(item)) for item in items):
+    if isinstance(items, list) and all(
+        isinstance(item, dict) and not has_unknown_or_masked(key(item)) for item in items
+    ):
         return {key(item): item for item in items}
     raise ValueUnavailable("a tag or method setting of StageDescription is masked or unknown")
 
@@ -44,7 +46,7 @@ def build_expected_stages(given: ExpansionInput) -> Properties:
     name = declared["StageName"]
     api_id = str(declared.get("RestApiId"))
     description = declared.get("StageDescription") or {}
-    if is_hidden(name) or not isinstance(description, dict):
+    if has_unknown_or_masked(name) or not isinstance(description, dict):
         raise ValueUnavailable("the stage's name or description is a reference, masked or unknown")
 
     stages = find_referrers(given.stack, "AWS::ApiGateway::Stage", "RestApiId", api_id)

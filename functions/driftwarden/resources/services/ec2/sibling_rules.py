@@ -13,7 +13,7 @@ from itertools import product
 from typing import Any, Final
 
 from driftwarden.core.model import ResourceState
-from driftwarden.core.unknown_values import is_hidden
+from driftwarden.core.unknown_values import has_unknown_or_masked
 from driftwarden.resources.services.ec2.security_group_rules import (
     PEER_FIELDS_BY_DIRECTION,
     PEERS,
@@ -64,7 +64,7 @@ def fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> 
     Each such placeholder takes the live rule's value. One that is used for both ports must stand for one
     port. None may stand for "any" address or protocol, so that an open rule is still reported.
     """
-    values = {name: live.get(name) for name, value in declared.items() if _is_hidden_text(value)}
+    values = {name: live.get(name) for name, value in declared.items() if _is_placeholder(value)}
     known = {**declared, **values}
     if "ToPort" in values and declared["ToPort"] == declared.get("FromPort"):
         known["FromPort"] = values["ToPort"]
@@ -73,24 +73,24 @@ def fits_declared_rule(declared: Mapping[str, Any], live: Mapping[str, Any]) -> 
     return not is_open and is_declared_rule(known, live)
 
 
-def _is_hidden_text(value: Any) -> bool:
-    return isinstance(value, str) and is_hidden(value)
+def _is_placeholder(value: Any) -> bool:
+    return isinstance(value, str) and has_unknown_or_masked(value)
 
 
 def _build_rule_matcher(declared: Mapping[str, Any]) -> Any:
-    """Build a predicate for live rules. A rule with hidden values can fit many, but explains only one."""
-    if is_hidden(pick_present(declared, *_KEY_FIELDS)):
+    """Build a predicate for live rules. A rule with unknown values can fit many, but explains only one."""
+    if has_unknown_or_masked(pick_present(declared, *_KEY_FIELDS)):
         return MatchOne(partial(fits_declared_rule, declared), declared)
     if declared.get("SourceSecurityGroupName"):
         return partial(is_declared_rule, declared)
     return MatchByKey(_build_traffic_key, _build_traffic_key(declared))
 
 
-def may_hide_rule_of(declared: Mapping[str, Any], group: ResourceState) -> bool:
-    """Return whether a rule may be in a group, and a hidden value keeps us from finding it there."""
-    if is_hidden(declared.get("GroupId")):
+def may_be_unmatched_rule_of(declared: Mapping[str, Any], group: ResourceState) -> bool:
+    """Return whether a rule may be in a group, and an unknown value keeps us from finding it there."""
+    if has_unknown_or_masked(declared.get("GroupId")):
         return True
-    return is_hidden(pick_present(declared, *_KEY_FIELDS)) and _is_in_group(declared, group)
+    return has_unknown_or_masked(pick_present(declared, *_KEY_FIELDS)) and _is_in_group(declared, group)
 
 
 def _is_in_group(declared: Mapping[str, Any], group: ResourceState) -> bool:

@@ -255,9 +255,9 @@ class ResourceSnapshot(LenientModel):
 
     Attributes:
         first_read_at: When the resource was first read (ISO 8601, UTC).
-        unresolved: The hashes of live values whose declared value is unknown (see `hidden/changes.py`), by
+        unresolved: The hashes of live values whose declared value is unknown (see `unknown/changes.py`), by
             the hash of their path.
-        foreign_policies: The hashes of other stacks' policies (see `hidden/policies.py`), keyed the same way.
+        foreign_policies: The hashes of other stacks' policies (see `unknown/policies.py`), keyed likewise.
         stack_tags: The (property, key) of each stack tag that the resource has had.
         inherited_tags: A hash of each inherited tag that it has had (see `values/inherited_tags.py`).
         correct_values: Hashes of the live values without a finding (see `values/correct_values.py`), if

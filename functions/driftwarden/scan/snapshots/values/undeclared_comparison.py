@@ -134,7 +134,7 @@ class UndeclaredComparison:
         if self._result.watched:
             yield from self._iter_watched_changes(self._result.watched)
         differing = iter_differing_paths(self._expected, self._current, ())
-        # `find_hidden_changes` follows a value that became unknown, as when its S3 object expired.
+        # `find_unknown_value_changes` follows a value that became unknown, as when its S3 object expired.
         paths = [path for path in differing if get_value(self._current, path) is not UNKNOWN]
         paths = [path for path in paths if path[0] not in self._watched_names]
         yield from self._rejected

@@ -140,7 +140,7 @@ class TestAppliedValues:
 
 
 @pytest.mark.parametrize(("is_deployed", "paths"), [(True, []), (False, [CLASS])])
-def test_hidden_value_follows_only_a_deploy(is_deployed: bool, paths: list[str]) -> None:
+def test_unknown_value_follows_only_a_deploy(is_deployed: bool, paths: list[str]) -> None:
     declared = {CLASS: format_unknown("Lookup.Class")}
     unknown = (UnknownValue(path=(CLASS,), reason="a custom resource returns it"),)
     database = watch("cloudformation", declared, SMALL, unknown_values=unknown)

@@ -94,7 +94,7 @@ class TestDecisions:
             (ABSENT, None, UNDONE),
         ],
     )
-    def test_hidden_value_ends_only_by_an_undo_or_a_deploy(self, live: Any, before: Any, end: Any) -> None:
+    def test_unknown_value_ends_only_by_an_undo_or_a_deploy(self, live: Any, before: Any, end: Any) -> None:
         found, retained = decide(
             hide_timeout(live), build_finding(before=before, seen=Observation(expected=30))
         )

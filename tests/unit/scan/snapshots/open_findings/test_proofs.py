@@ -71,7 +71,7 @@ def test_value_that_was_not_compared_is_not_explained() -> None:
         (True, {"identity": "2"}, False),
     ],
 )
-def test_hidden_value_needs_the_same_hash(changes: Any, *, had_hash: bool, expected: bool) -> None:
+def test_unknown_value_needs_the_same_hash(changes: Any, *, had_hash: bool, expected: bool) -> None:
     scan = Scan({TIMEOUT: UNKNOWN}, {TIMEOUT: 60})
     assert is_explained(scan, changes, before=replace(BEFORE, has_hash=had_hash)) is expected
 
@@ -215,14 +215,14 @@ class TestAttachments:
             (UNKNOWN, "2", ABSENT, True),
         ],
     )
-    def test_resource_with_a_hidden_value_explains_no_element(
+    def test_resource_with_an_unknown_value_explains_no_element(
         self, description: Any, attachments: str, value: Any, *, expected: bool
     ) -> None:
         scan = self.scan_role(description)
         assert is_explained(scan, {"attachments": attachments}, "ManagedPolicyArns", value) is expected
 
     @pytest.mark.parametrize(("description", "expected"), [("known", True), (UNKNOWN, False)])
-    def test_only_a_hidden_attachment_needs_another_read(self, description: Any, *, expected: bool) -> None:
+    def test_only_an_unknown_attachment_needs_another_read(self, description: Any, *, expected: bool) -> None:
         scan = self.scan_role(description)
         scan.scanner = replace(scan.scanner, live={})
         assert is_explained(scan, {"attachments": "2"}, "ManagedPolicyArns", self.ARN) is expected

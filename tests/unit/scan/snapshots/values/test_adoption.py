@@ -131,7 +131,7 @@ class TestReplacedResource:
     @pytest.mark.parametrize(
         ("principal", "is_reported"), [("*", True), ("arn:aws:iam::111122223333:role/b", False)]
     )
-    def test_hidden_value_is_compared_with_that_of_the_old_resource(
+    def test_unknown_value_is_compared_with_that_of_the_old_resource(
         self, principal: str, is_reported: bool
     ) -> None:
         def trust(principal: str) -> dict[str, Any]:

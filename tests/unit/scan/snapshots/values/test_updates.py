@@ -115,7 +115,7 @@ class TestStamps:
             ({"state_etag": "2", "revision": "2"}, (True, True)),
         ],
     )
-    def test_deploy_marks_the_hidden_values(self, fields: Any, marks: Any) -> None:
+    def test_deploy_marks_the_unknown_values(self, fields: Any, marks: Any) -> None:
         entry = UnresolvedSnapshot(expected="", last_seen="", since=NOW, declaration="")
         snapshot = follow_deploy(
             wrap(unresolved={"1": entry}), describe(), describe(**fields), make_record(QUEUE)

@@ -1,4 +1,4 @@
-"""A changed hidden value is adopted only after a deploy of its resource, and only if it is not critical."""
+"""A changed unknown value is adopted only after a deploy of its resource, and only if it is not critical."""
 
 from dataclasses import replace
 from typing import Any
@@ -10,7 +10,7 @@ from driftwarden.core.property_paths import iter_leaves
 from tests.support.scan.captures import SOURCES, WatchedResource
 from tests.support.scanners import make_record
 
-HIDDEN, REFERENCE = "***", "{{resolve:secretsmanager:key}}"
+MASKED, REFERENCE = "***", "{{resolve:secretsmanager:key}}"
 OWN, VENDOR, OTHER = (f"arn:aws:iam::{id_}:root" for id_ in ("111122223333", "444455556666", "777788889999"))
 KEY, TRUST = ["Environment.Variables.KEY"], ["AssumeRolePolicyDocument.Statement"]
 both_sources = pytest.mark.parametrize("source", SOURCES)
@@ -29,7 +29,7 @@ def role(*principals: str, description: str = "one") -> dict[str, Any]:
 
 def deploy(resource: WatchedResource, declared: dict[str, Any], **fields: Any) -> None:
     """Deploy a template. cdkd's capture has the mask or reference, as the template does."""
-    leaves = tuple(path for path, leaf in iter_leaves(declared) if leaf == HIDDEN)
+    leaves = tuple(path for path, leaf in iter_leaves(declared) if leaf == MASKED)
     resource.record = replace(resource.record, no_echo_leaves=leaves, **fields)
     resource.deploy(declared, declared)
 
@@ -42,10 +42,10 @@ def watch(source: str, kind: str, declared: dict[str, Any], live: dict[str, Any]
 
 
 @both_sources
-@pytest.mark.parametrize("hidden", [HIDDEN, REFERENCE])
-def test_new_value_is_adopted_only_by_the_first_scan_after_an_update(source: str, hidden: str) -> None:
-    resource = watch(source, "Lambda::Function", function(hidden), function("planted-one"))
-    deploy(resource, function(hidden, "two"))
+@pytest.mark.parametrize("unknown", [MASKED, REFERENCE])
+def test_new_value_is_adopted_only_by_the_first_scan_after_an_update(source: str, unknown: str) -> None:
+    resource = watch(source, "Lambda::Function", function(unknown), function("planted-one"))
+    deploy(resource, function(unknown, "two"))
     assert resource.scan(function("planted-two", "two")) == []
     assert resource.scan(function("planted-three", "two")) == KEY
 
@@ -54,10 +54,10 @@ def test_new_value_is_adopted_only_by_the_first_scan_after_an_update(source: str
 @pytest.mark.parametrize("principal", ["*", OTHER])
 @pytest.mark.parametrize("is_open", [True, False])
 def test_critical_value_is_not_adopted(source: str, principal: str, *, is_open: bool) -> None:
-    resource = watch(source, "IAM::Role", role(HIDDEN), role(VENDOR))
+    resource = watch(source, "IAM::Role", role(MASKED), role(VENDOR))
     if is_open:
         assert resource.scan(role("arn:aws:iam::999999999999:root")) == TRUST
-    deploy(resource, role(HIDDEN, description="two"))
+    deploy(resource, role(MASKED, description="two"))
     for _ in range(2):
         (finding,) = resource.rate(role(principal, description="two"))
         assert (finding.severity.level, "cannot verify" in finding.severity.reason) == ("critical", True)
@@ -66,16 +66,16 @@ def test_critical_value_is_not_adopted(source: str, principal: str, *, is_open: 
 
 @both_sources
 def test_trusted_account_is_adopted(source: str) -> None:
-    resource = watch(source, "IAM::Role", role(HIDDEN), role(VENDOR))
+    resource = watch(source, "IAM::Role", role(MASKED), role(VENDOR))
     resource.trusted_accounts = ["777788889999"]
-    deploy(resource, role(HIDDEN, description="two"))
+    deploy(resource, role(MASKED, description="two"))
     assert resource.scan(role(OTHER, description="two")) == []
 
 
 @both_sources
-def test_known_statement_that_a_deploy_adds_does_not_change_the_hidden_one(source: str) -> None:
-    resource = watch(source, "IAM::Role", role(HIDDEN), role(VENDOR))
-    deploy(resource, role(HIDDEN, OWN))
+def test_known_statement_that_a_deploy_adds_does_not_change_the_unknown_one(source: str) -> None:
+    resource = watch(source, "IAM::Role", role(MASKED), role(VENDOR))
+    deploy(resource, role(MASKED, OWN))
     assert resource.scan(role(VENDOR, OWN)) == []
     assert resource.scan(role(OTHER, OWN)) == TRUST
 
@@ -89,15 +89,15 @@ def test_known_statement_that_a_deploy_adds_does_not_change_the_hidden_one(sourc
     ],
 )
 def test_cdkd_state_write_is_an_update_only_if_the_entry_shows_it(fields: Any, expected: list[str]) -> None:
-    resource = watch("cdkd", "Lambda::Function", function(HIDDEN), function("planted-one"))
-    deploy(resource, function(HIDDEN), **fields)
+    resource = watch("cdkd", "Lambda::Function", function(MASKED), function("planted-one"))
+    deploy(resource, function(MASKED), **fields)
     assert resource.scan(function("planted-two")) == expected
 
 
 @both_sources
-@pytest.mark.parametrize("redeclared", [HIDDEN, REFERENCE])
+@pytest.mark.parametrize("redeclared", [MASKED, REFERENCE])
 def test_deploy_does_not_end_a_finding_whose_value_is_live(source: str, redeclared: str) -> None:
-    resource = watch(source, "Lambda::Function", function(HIDDEN), function("planted-one"))
+    resource = watch(source, "Lambda::Function", function(MASKED), function("planted-one"))
     (before,) = resource.rate(function("planted-two"))
     deploy(resource, function(redeclared, "two"))
     for _ in range(2):
@@ -111,7 +111,7 @@ def test_deploy_does_not_end_a_finding_whose_value_is_live(source: str, redeclar
 
 @both_sources
 def test_deploy_while_a_value_is_missing_does_not_explain_a_later_one(source: str) -> None:
-    resource = watch(source, "Lambda::Function", function(HIDDEN), function("planted-one"))
-    deploy(resource, function(HIDDEN, "two"))
+    resource = watch(source, "Lambda::Function", function(MASKED), function("planted-one"))
+    deploy(resource, function(MASKED, "two"))
     assert resource.scan({"Description": "two", "Environment": {"Variables": {}}})
     assert resource.scan(function("planted-two", "two")) == KEY

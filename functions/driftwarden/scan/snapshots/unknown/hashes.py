@@ -26,10 +26,10 @@ from driftwarden.resources.registry import get_read_formats
 from driftwarden.scan.resource.hashing import ValueEncoder, is_keyed
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
-from driftwarden.scan.snapshots.hidden.values import HiddenValue
-from driftwarden.scan.snapshots.hidden.writers import HiddenWriter, HiddenWriterSearch
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import UndecidedChange, UnresolvedSnapshot
+from driftwarden.scan.snapshots.unknown.values import UnknownValue
+from driftwarden.scan.snapshots.unknown.writers import ValueWriter, ValueWriterSearch
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 from driftwarden.secrets.text.references import MASK
 
@@ -67,11 +67,11 @@ class HashChecker:
     origins: OriginFinder
     open_finding_paths: Sequence[PropertyPath]
     now: str
-    writers: HiddenWriterSearch | None = None
+    writers: ValueWriterSearch | None = None
 
     def check(
         self,
-        value: HiddenValue,
+        value: UnknownValue,
         old: UnresolvedSnapshot | None,
         result: ComparedResource,
         *,
@@ -96,26 +96,26 @@ class HashChecker:
         return self._check_new_value(old, value, result)
 
     def _check_successor(
-        self, old: UnresolvedSnapshot, value: HiddenValue, result: ComparedResource, change: UndecidedChange
+        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource, change: UndecidedChange
     ) -> HashCheck:
         """Check a value that has replaced an undecided one. Who set that one decides which is expected."""
         writer = self._find_writer(value, result, change)
         adopted = old.model_copy(update={"expected": old.last_seen})
-        if writer in (HiddenWriter.STACK_UPDATE, HiddenWriter.UNKNOWN):
+        if writer in (ValueWriter.STACK_UPDATE, ValueWriter.UNKNOWN):
             return self._check_new_value(adopted.model_copy(update={"undecided": None}), value, result)
         if not self._matches(old.expected, value):
-            is_assumed = writer is HiddenWriter.UNDECIDED and not change.is_critical
+            is_assumed = writer is ValueWriter.UNDECIDED and not change.is_critical
             earlier = adopted if is_assumed else old
             return self._check_new_value(earlier, value, result)
 
         # The expected value is back. The change is still reported once, because the wait withheld its alert.
         check = self._compare(adopted, value)
-        if writer is HiddenWriter.UNDECIDED:
+        if writer is ValueWriter.UNDECIDED:
             return _wait(replace(check, entry=old), change)
         return replace(check, entry=self._compare(old, value).entry)
 
     def _check_new_value(
-        self, old: UnresolvedSnapshot, value: HiddenValue, result: ComparedResource
+        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource
     ) -> HashCheck:
         """Report a value whose hash differs, unless an upgrade or a stack update explains that."""
         path = value.change.path
@@ -153,35 +153,35 @@ class HashChecker:
         return None
 
     def _ask_cloudtrail(
-        self, old: UnresolvedSnapshot, value: HiddenValue, result: ComparedResource, change: UndecidedChange
+        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource, change: UndecidedChange
     ) -> HashCheck:
         """Adopt, report or suppress a value that first appeared after a stack update of its resource."""
         writer = self._find_writer(value, result, change)
-        if writer is HiddenWriter.UNKNOWN:
+        if writer is ValueWriter.UNKNOWN:
             return self._assume_update(value, result)
-        if writer is HiddenWriter.STACK_UPDATE:
+        if writer is ValueWriter.STACK_UPDATE:
             if change.is_critical:
                 self.origins.find(result, [value.change], DeploySignal.ONLY_WRITER)
             return self._record_as_expected(value)
         check = self._compare(old, value)
-        if writer is HiddenWriter.OTHER_PRINCIPAL:
+        if writer is ValueWriter.OTHER_PRINCIPAL:
             self.origins.find(result, [value.change], DeploySignal.OTHER_WRITER)
-        elif writer is HiddenWriter.UNDECIDED:
+        elif writer is ValueWriter.UNDECIDED:
             return _wait(check, change)
         return check
 
     def _find_writer(
-        self, value: HiddenValue, result: ComparedResource, change: UndecidedChange
-    ) -> HiddenWriter:
+        self, value: UnknownValue, result: ComparedResource, change: UndecidedChange
+    ) -> ValueWriter:
         if self.writers:
             return self.writers.find(
                 self.encoder.record, value.change.path, change, has_other_edit=bool(result.differences)
             )
         if change.is_updated:
-            return HiddenWriter.UNKNOWN
-        return HiddenWriter.NO_UPDATE
+            return ValueWriter.UNKNOWN
+        return ValueWriter.NO_UPDATE
 
-    def _assume_update(self, value: HiddenValue, result: ComparedResource) -> HashCheck:
+    def _assume_update(self, value: UnknownValue, result: ComparedResource) -> HashCheck:
         """Adopt a value without CloudTrail's evidence, because every rotated secret would otherwise alert."""
         check = self._record_as_expected(value)
         if check.entry is None:
@@ -193,7 +193,7 @@ class HashChecker:
         gap = Gap(path=result.mask_path(Difference(path=value.change.path)), reason=reason)
         return replace(check, gaps=(gap,))
 
-    def _record_as_expected(self, value: HiddenValue) -> HashCheck:
+    def _record_as_expected(self, value: UnknownValue) -> HashCheck:
         path = value.change.path
         live_hash = self.encoder.hash(
             value.undeclared_scalars, is_secret=self.encoder.is_secret(path, value.change.live)
@@ -204,7 +204,7 @@ class HashChecker:
             return HashCheck()  # The value is a reported edit, so it must not become the expected one.
         return HashCheck(entry=self._build_entry(path, live_hash, since=self.now))
 
-    def _compare(self, old: UnresolvedSnapshot, value: HiddenValue) -> HashCheck:
+    def _compare(self, old: UnresolvedSnapshot, value: UnknownValue) -> HashCheck:
         is_secret = self._is_secret(old, value)
         live_hash = self.encoder.hash(value.undeclared_scalars, is_secret=is_secret)
         if live_hash is None:
@@ -227,7 +227,7 @@ class HashChecker:
             )
         return HashCheck(entry=drifted, difference=difference, used_earlier_hash=True)
 
-    def _is_secret(self, old: UnresolvedSnapshot, value: HiddenValue) -> bool:
+    def _is_secret(self, old: UnresolvedSnapshot, value: UnknownValue) -> bool:
         path = value.change.path
         encoder = self.encoder
         if not is_keyed(old.expected) and old.declaration == self._hash_declaration(path):
@@ -244,7 +244,7 @@ class HashChecker:
             read_format=self._sum_read_formats(path),
         )
 
-    def _build_difference(self, value: HiddenValue, entry: UnresolvedSnapshot) -> Difference:
+    def _build_difference(self, value: UnknownValue, entry: UnresolvedSnapshot) -> Difference:
         path = value.change.path
         declared = get_element(self.encoder.record.resource_type, self.encoder.baseline.display_values, path)
         return Difference(
@@ -258,7 +258,7 @@ class HashChecker:
             unhashed=value.change,
         )
 
-    def _matches(self, stored_hash: str, value: HiddenValue) -> bool:
+    def _matches(self, stored_hash: str, value: UnknownValue) -> bool:
         """Return whether a stored hash is the hash of the live value.
 
         The hash normally covers only the live scalars that the template does not spell out. A later template

@@ -24,9 +24,9 @@ class Stacks:
         self.api.deploy(STACK, {"Role": ("AWS::IAM::Role", "Role", {"Path": "/"})})
 
     def deploy_team(self) -> FakeStack:
-        grant = {**build_policy({"Ref": "Hidden"}), "Roles": ["Role"]}
+        grant = {**build_policy({"Ref": "Masked"}), "Roles": ["Role"]}
         resources = {"Grant": ("AWS::IAM::Policy", "reader", grant)}
-        return self.api.deploy("Team", resources, parameters={"Hidden": "****"})
+        return self.api.deploy("Team", resources, parameters={"Masked": "****"})
 
     def is_drifted(self, resource: str, action: str = "s3:GetObject") -> bool:
         self.harness.live["Role"] = {"Path": "/", "Policies": [build_policy(resource, action)]}
@@ -43,7 +43,7 @@ def stacks(harness: LeakHarness, monkeypatch: pytest.MonkeyPatch) -> Stacks:
     return Stacks(harness, monkeypatch)
 
 
-def test_policy_is_quiet_until_its_hidden_part_changes_outside_a_deploy(
+def test_policy_is_quiet_until_its_unknown_part_changes_outside_a_deploy(
     stacks: Stacks, assert_no_leaks: Callable[[Mapping[str, str]], None]
 ) -> None:
     stacks.deploy_team()
@@ -64,7 +64,7 @@ def test_first_read_is_not_trusted_with_a_wildcard_or_another_known_part(
     assert stacks.is_drifted(resource, action)
 
 
-def test_hidden_declaration_ends_no_finding(stacks: Stacks) -> None:
+def test_unknown_declaration_ends_no_finding(stacks: Stacks) -> None:
     assert stacks.is_drifted(FIRST)
     stacks.deploy_team()
     assert stacks.is_drifted(FIRST)

@@ -1,4 +1,4 @@
-"""Finds the live values at the paths whose declared value is unknown ("hidden" in names).
+"""Finds the live values at the paths whose declared value is unknown.
 
 For example, an environment variable that comes from a `NoEcho` parameter is declared as UNKNOWN. This module
 pairs it with the live variable, so that `changes.py` can hash the live value and notice a later edit.
@@ -23,7 +23,7 @@ from driftwarden.scan.snapshots.values.undeclared_values import is_externally_ma
 from driftwarden.secrets.text.references import MASK
 
 
-class HiddenValue(NamedTuple):
+class UnknownValue(NamedTuple):
     """A declared value that is wholly or partly unknown, with the live value at its path.
 
     For example, if `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is `["a", "b"]` and
@@ -40,25 +40,25 @@ class HiddenValue(NamedTuple):
     undeclared_scalars: list[str]
 
 
-def index_hidden_values(
+def index_unknown_values(
     differ: ResourceDiffer, values: Properties, live_values: Properties | None
-) -> dict[PropertyPath, HiddenValue]:
+) -> dict[PropertyPath, UnknownValue]:
     """Return the declared and the live value at each path where `values` is unknown."""
     found = {}
     for path, expected, live in _iter_unresolved(differ, differ.root, values, live_values):
         matched = set(_iter_matched(expected, live))
         declared = set(_iter_matched(expected, expected))
         change = Difference(path=path, expected=expected, live=live)
-        found[path] = HiddenValue(change, sorted(matched), sorted(matched - declared))
+        found[path] = UnknownValue(change, sorted(matched), sorted(matched - declared))
     return found
 
 
-def has_live_value(value: HiddenValue) -> bool:
+def has_live_value(value: UnknownValue) -> bool:
     """Return whether the value exists in AWS and was read completely."""
     return value.change.live is not ABSENT and not contains_unknown(value.change.live)
 
 
-def is_removed(value: HiddenValue, result: ComparedResource) -> bool:
+def is_removed(value: UnknownValue, result: ComparedResource) -> bool:
     """Return whether a wholly unknown value is missing from AWS, although its property was read in full.
 
     The comparison with the template does not report that, because an unknown value may be empty or

@@ -1,4 +1,4 @@
-"""A security group rule whose declaration has a hidden value is recognized by its id."""
+"""A security group rule whose declaration has an unknown value is recognized by its id."""
 
 import json
 from collections.abc import Iterator
@@ -15,25 +15,25 @@ from tests.support.gate.cloud import Cloud
 OFFICE = "10.77.0.0/16"
 ADDED = "203.0.113.0/24"
 DATABASE = {"IpProtocol": "tcp", "FromPort": 5432, "ToPort": 5432}
-SECRET = {"Ref": "Hidden"}
+SECRET = {"Ref": "Masked"}
 both_stacks = pytest.mark.parametrize("owner", ["Shop", "App"])
 
 
 class SharedGroup:
-    """The group of the stack `Shop`, with a rule of the stack `owner` that declares the `hidden` values."""
+    """The group of the stack `Shop`, with a rule of the stack `owner` that declares the `unknown` values."""
 
-    def __init__(self, cloud: Cloud, owner: str, direction: str = "Ingress", **hidden: Any) -> None:
+    def __init__(self, cloud: Cloud, owner: str, direction: str = "Ingress", **unknown: Any) -> None:
         self.cloud = cloud
         self.ec2 = get_client("ec2")
         self.direction = direction
         self.id = self.ec2.create_security_group(GroupName="db", Description="db")["GroupId"]
         self.rule_id = self.add(OFFICE)
-        declared = {"GroupId": self.id, "CidrIp": OFFICE, **DATABASE, **(hidden or {"CidrIp": SECRET})}
+        declared = {"GroupId": self.id, "CidrIp": OFFICE, **DATABASE, **(unknown or {"CidrIp": SECRET})}
         group = ("AWS::EC2::SecurityGroup", self.id, {"GroupDescription": "db", "GroupName": "db"})
         stacks: dict[str, Any] = {"Shop": {"Group": group}}
         stacks.setdefault(owner, {})["Db"] = (f"AWS::EC2::SecurityGroup{direction}", self.rule_id, declared)
         for name, resources in stacks.items():
-            cloud.cfn.deploy(name, resources, parameters={"Hidden": "****"})
+            cloud.cfn.deploy(name, resources, parameters={"Masked": "****"})
 
     def add(self, source: str) -> str:
         authorize = getattr(self.ec2, f"authorize_security_group_{self.direction.lower()}")
@@ -58,12 +58,12 @@ class SharedGroup:
 @contextmanager
 def matching_by_value() -> Iterator[None]:
     """Scan as 0.18.0 did."""
-    with patch("driftwarden.scan.resource.scanner.identify_hidden_rules", return_value={}):
+    with patch("driftwarden.scan.resource.scanner.identify_partly_unknown_rules", return_value={}):
         yield
 
 
 @pytest.mark.parametrize(
-    ("direction", "hidden"),
+    ("direction", "unknown"),
     [
         ("Ingress", {"CidrIp": SECRET}),
         ("Egress", {"CidrIp": SECRET}),
@@ -72,10 +72,10 @@ def matching_by_value() -> Iterator[None]:
         ("Ingress", {"CidrIp": SECRET, "FromPort": SECRET, "ToPort": SECRET}),
     ],
 )
-def test_rule_of_another_stack_is_no_drift(cloud: Cloud, direction: str, hidden: dict[str, Any]) -> None:
-    group = SharedGroup(cloud, "App", direction, **hidden)
+def test_rule_of_another_stack_is_no_drift(cloud: Cloud, direction: str, unknown: dict[str, Any]) -> None:
+    group = SharedGroup(cloud, "App", direction, **unknown)
     assert cloud.scan() == {}
-    if hidden.get("CidrIp") == SECRET:
+    if unknown.get("CidrIp") == SECRET:
         assert OFFICE not in str(group.read_objects())
 
 

@@ -1,8 +1,8 @@
 """Detects changes to a resource's unknown values, by comparing hashes of what scans read at their paths.
 
-A declared value is unknown ("hidden" in names) if we cannot know what was deployed. For example, a function's
-`API_URL` variable comes from a `NoEcho` parameter, so it matches anything in the comparison with the
-template. When Alice changes the variable, only the hash from an earlier scan reveals it.
+A declared value is unknown if we cannot know what was deployed. For example, a function's `API_URL` variable
+comes from a `NoEcho` parameter, so it matches anything in the comparison with the template. When Alice
+changes the variable, only the hash from an earlier scan reveals it.
 
 A value that depends on a dynamic reference, a lookup or an S3 object can become unknown at any time, for
 example when a read is denied. So it is hashed even while it is known.
@@ -24,14 +24,14 @@ from driftwarden.resources.registry import get_declaration
 from driftwarden.scan.resource.policy_copies import NO_TARGET, assign_target, isolate_copy
 from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
-from driftwarden.scan.snapshots.hidden.hashes import HashChecker
-from driftwarden.scan.snapshots.hidden.values import (
-    HiddenValue,
+from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
+from driftwarden.scan.snapshots.unknown.hashes import HashChecker
+from driftwarden.scan.snapshots.unknown.values import (
+    UnknownValue,
     has_live_value,
-    index_hidden_values,
+    index_unknown_values,
     is_removed,
 )
-from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
 from driftwarden.secrets.output.declaration_hashes import hash_value
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from driftwarden.secrets.resolve.baseline import resolve_baseline
@@ -40,7 +40,7 @@ from driftwarden.secrets.resolve.resolvers import OfflineResolver
 
 
 @dataclass(frozen=True)
-class HiddenChanges:
+class UnknownValueChanges:
     """The result of comparing one resource's unknown values, such as `NoEcho` parameters, by their hashes.
 
     Attributes:
@@ -59,9 +59,9 @@ class HiddenChanges:
     gaps: list[Gap] = field(default_factory=list)
 
 
-def find_hidden_changes(
+def find_unknown_value_changes(
     result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
-) -> HiddenChanges:
+) -> UnknownValueChanges:
     """Compare the live values whose declared value is unknown with the hashes that were `stored`."""
     if result.copies:
         return _compare_policy_copies(result, stored, checker)
@@ -70,7 +70,7 @@ def find_hidden_changes(
 
 def _compare_policy_copies(
     result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
-) -> HiddenChanges:
+) -> UnknownValueChanges:
     """Compare the unknown values of an inline policy with their hashes, in each role, user or group.
 
     IAM keeps a separate copy of the policy in each of those targets, but all copies should be equal. So one
@@ -93,14 +93,14 @@ def _compare_policy_copies(
 
 def _compare_values(
     result: ComparedResource, stored: Mapping[str, UnresolvedSnapshot], checker: HashChecker
-) -> HiddenChanges:
+) -> UnknownValueChanges:
     unknown_now = _index_unknown(result, checker.encoder.baseline.values, checker.scope)
     values = _add_possibly_unknown(unknown_now, result, checker.encoder.record, checker.scope)
     reported_paths = [item.path for item in result.differences]
     keys = {path: hash_value(result.mask_path(Difference(path=path))) for path in values}
     unmatched_keys = stored.keys() - keys.values()
 
-    changes = HiddenChanges()
+    changes = UnknownValueChanges()
     for path, value in values.items():
         key = keys[path]
         changes.detects_edit[path] = False
@@ -138,11 +138,11 @@ def _clear_update_flag(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
 
 
 def _add_possibly_unknown(
-    unknown_now: dict[PropertyPath, HiddenValue],
+    unknown_now: dict[PropertyPath, UnknownValue],
     result: ComparedResource,
     record: ResourceState,
     scope: StackScope,
-) -> dict[PropertyPath, HiddenValue]:
+) -> dict[PropertyPath, UnknownValue]:
     """Return `unknown_now`, plus the values that would become unknown if a request to AWS failed.
 
     They come from a dynamic reference, a lookup or a definition in S3. Hashing them while they are known lets
@@ -167,16 +167,16 @@ def _add_possibly_unknown(
 
 def _index_unknown(
     result: ComparedResource, declared: Properties, scope: StackScope
-) -> dict[PropertyPath, HiddenValue]:
+) -> dict[PropertyPath, UnknownValue]:
     """Return the live value at each path where `declared` is unknown."""
     if not contains_unknown(declared):
         return {}
     differ = ResourceDiffer.from_record(result.record, declared, scope.context)
-    return index_hidden_values(differ, declared, result.live)
+    return index_unknown_values(differ, declared, result.live)
 
 
 def excuse_unavailable(
-    resource: ResourceResult, baseline: ResolvedBaseline, changes: HiddenChanges
+    resource: ResourceResult, baseline: ResolvedBaseline, changes: UnknownValueChanges
 ) -> ResourceResult:
     """Keep a denied or deleted dynamic reference from making the scan incomplete, if edits are still noticed.
 

@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.owners.child_contents import PARTLY_UNKNOWN_DECLARATION
 from driftwarden.compare.owners.other_stacks import find_foreign_attachments
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
@@ -41,7 +41,7 @@ _DEPLOYING: Final = "deploying"
 _REASON: Final = "the policy's secret or unknown parts were compared only with an earlier scan"
 
 
-def check_hidden_policies(
+def check_partly_unknown_policies(
     result: ComparedResource,
     stored: Mapping[str, ForeignPolicySnapshot],
     encoder: ValueEncoder,
@@ -121,7 +121,7 @@ def _find_revision(item: Difference, result: ComparedResource, context: Comparis
         `_DEPLOYING` if that stack has no revision at the moment. "" if no stack declares the policy's known
             parts, or if the live policy has more wildcards than the declaration.
     """
-    if item.is_foreign != HIDDEN_DECLARATION:
+    if item.is_foreign != PARTLY_UNKNOWN_DECLARATION:
         return ""
     for other in find_foreign_attachments(result.record, str(item.path[0]), context.other_stacks):
         declared = _list_statements(other.properties)

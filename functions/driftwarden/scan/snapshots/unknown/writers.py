@@ -38,7 +38,7 @@ _MAX_SAVE_DELAY: Final = timedelta(minutes=15)
 log = logging.getLogger(__name__)
 
 
-class HiddenWriter(Enum):
+class ValueWriter(Enum):
     """Who changed an unknown value. UNDECIDED is for now, and UNKNOWN is for good."""
 
     STACK_UPDATE = auto()
@@ -50,7 +50,7 @@ class HiddenWriter(Enum):
 
 
 @dataclass(frozen=True)
-class HiddenWriterSearch:
+class ValueWriterSearch:
     """Searches CloudTrail for one stack. `now` is ISO 8601, UTC."""
 
     state: StackState
@@ -75,7 +75,7 @@ class HiddenWriterSearch:
 
     def find(
         self, resource: ResourceState, path: PropertyPath, change: UndecidedChange, *, has_other_edit: bool
-    ) -> HiddenWriter:
+    ) -> ValueWriter:
         """Return who changed the value, once the records of both the update and any edit can have arrived.
 
         `has_other_edit` says that another value of the resource has changed, which may be all that a later
@@ -83,7 +83,7 @@ class HiddenWriterSearch:
         """
         is_early = self.now < shift_timestamp(change.seen_at, EVENT_HISTORY_LAG)
         if is_early and not change.is_critical:
-            return HiddenWriter.UNDECIDED
+            return ValueWriter.UNDECIDED
         # Imported lazily: most scans find no such change.
         from driftwarden.cloudtrail.event_history import EventHistoryError, LookupDeniedError
         from driftwarden.scan.snapshots.other_writers import WriterSearch
@@ -93,18 +93,18 @@ class HiddenWriterSearch:
         except (EventHistoryError, PublishError) as error:
             log.warning("Could not check whether a stack update changed %s: %s", resource.logical_id, error)
             if change.is_critical:
-                return HiddenWriter.NO_UPDATE
+                return ValueWriter.NO_UPDATE
             is_lasting = isinstance(error, LookupDeniedError)
             if not is_lasting and self.now < shift_timestamp(change.seen_at, _MAX_WAIT):
-                return HiddenWriter.UNDECIDED
+                return ValueWriter.UNDECIDED
             if change.is_updated:
-                return HiddenWriter.UNKNOWN
-            return HiddenWriter.NO_UPDATE
+                return ValueWriter.UNKNOWN
+            return ValueWriter.NO_UPDATE
         if change.is_critical:
             return self._prove(writes, resource, is_early=is_early)
         return self._weigh(writes, change, has_other_edit=has_other_edit)
 
-    def _prove(self, writes: list[PossibleWrite], resource: ResourceState, *, is_early: bool) -> HiddenWriter:
+    def _prove(self, writes: list[PossibleWrite], resource: ResourceState, *, is_early: bool) -> ValueWriter:
         """Attribute a critical value to an update only if that wrote the property, and nobody else did.
 
         It waits for late records only while that is still possible. Cloud Control's writes can look like
@@ -113,30 +113,30 @@ class HiddenWriterSearch:
         from driftwarden.scan.snapshots.other_writers import CLOCK_TOLERANCE
 
         if not all(write.may_be_update for write in writes):
-            return HiddenWriter.OTHER_PRINCIPAL
+            return ValueWriter.OTHER_PRINCIPAL
         if not (resource.deployed_at and self.state.deploy_started_at):
-            return HiddenWriter.NO_UPDATE
+            return ValueWriter.NO_UPDATE
         start = shift_timestamp(self.state.deploy_started_at, -CLOCK_TOLERANCE)
         end = shift_timestamp(format_timestamp(resource.deployed_at), CLOCK_TOLERANCE)
         is_written = start <= max((write.time for write in writes), default="") <= end
         may_arrive = self.now < shift_timestamp(end, EVENT_HISTORY_LAG)
         if is_early and (is_written or may_arrive):
-            return HiddenWriter.UNDECIDED
+            return ValueWriter.UNDECIDED
         if is_written:
-            return HiddenWriter.STACK_UPDATE
-        return HiddenWriter.NO_UPDATE
+            return ValueWriter.STACK_UPDATE
+        return ValueWriter.NO_UPDATE
 
     def _weigh(
         self, writes: list[PossibleWrite], change: UndecidedChange, *, has_other_edit: bool
-    ) -> HiddenWriter:
+    ) -> ValueWriter:
         updates = [write.time for write in writes if write.may_be_update]
         edits = [write.time for write in writes if write.is_certain and not write.may_be_update]
         if edits and (not updates or (max(updates) < max(edits) and not has_other_edit)):
-            return HiddenWriter.OTHER_PRINCIPAL
+            return ValueWriter.OTHER_PRINCIPAL
         if not change.is_updated:
             earliest = shift_timestamp(change.saved_at or change.since, -_MAX_SAVE_DELAY)
             if not any(earliest <= time for time in updates):
-                return HiddenWriter.NO_UPDATE
+                return ValueWriter.NO_UPDATE
         if edits or self.state.ref.source == SourceKind.CDKD:
-            return HiddenWriter.UNKNOWN
-        return HiddenWriter.STACK_UPDATE
+            return ValueWriter.UNKNOWN
+        return ValueWriter.STACK_UPDATE

@@ -1,4 +1,4 @@
-"""How the hashes of hidden values are selected, compared and stored."""
+"""How the hashes of unknown values are selected, compared and stored."""
 
 from dataclasses import replace
 from typing import Any
@@ -9,9 +9,13 @@ from driftwarden.compare.differ.walk import ResourceDiffer
 from driftwarden.core.difference import Difference
 from driftwarden.core.findings import Gap
 from driftwarden.core.model import ABSENT, UNKNOWN, NotComparedCause
-from driftwarden.scan.snapshots.hidden.changes import HiddenChanges, excuse_unavailable, find_hidden_changes
-from driftwarden.scan.snapshots.hidden.hashes import HashChecker
-from driftwarden.scan.snapshots.hidden.values import index_hidden_values
+from driftwarden.scan.snapshots.unknown.changes import (
+    UnknownValueChanges,
+    excuse_unavailable,
+    find_unknown_value_changes,
+)
+from driftwarden.scan.snapshots.unknown.hashes import HashChecker
+from driftwarden.scan.snapshots.unknown.values import index_unknown_values
 from driftwarden.secrets.output.resolved_baseline import ResolvedBaseline
 from tests.support.scan.snapshots import (
     FUNCTION,
@@ -29,10 +33,11 @@ PATH = (TIMEOUT,)
 
 
 def compare(
-    scan: Scan, before: HiddenChanges | None = None, open_paths: Any = (), **marks: Any
-) -> HiddenChanges:
+    scan: Scan, before: UnknownValueChanges | None = None, open_paths: Any = (), **marks: Any
+) -> UnknownValueChanges:
     stored = {
-        key: entry.model_copy(update=marks) for key, entry in (before or HiddenChanges()).entries.items()
+        key: entry.model_copy(update=marks)
+        for key, entry in (before or UnknownValueChanges()).entries.items()
     }
     checker = HashChecker(
         encoder=scan.encoder,
@@ -41,7 +46,7 @@ def compare(
         open_finding_paths=open_paths,
         now=NOW,
     )
-    return find_hidden_changes(scan.result, stored, checker)
+    return find_unknown_value_changes(scan.result, stored, checker)
 
 
 def hide(live: Any, declared: Any = UNKNOWN, **options: Any) -> Scan:
@@ -75,7 +80,7 @@ def test_first_value_is_only_recorded() -> None:
     ],
 )
 def test_only_an_update_or_an_upgrade_explains_a_new_value(
-    live: Any, before: HiddenChanges, options: Any, *, is_reported: bool
+    live: Any, before: UnknownValueChanges, options: Any, *, is_reported: bool
 ) -> None:
     assert [item.live for item in compare(hide(live), before, **options).differences] == [live] * is_reported
 
@@ -101,7 +106,7 @@ def test_some_first_values_are_not_recorded(scan: Scan, open_paths: Any) -> None
 @pytest.mark.parametrize("scan", [hide(UNKNOWN, REFERENCE), hide("planted-two", REFERENCE, hasher=NO_KEY)])
 def test_hash_is_kept_while_it_cannot_be_compared(scan: Scan) -> None:
     before = compare(hide("planted-one", REFERENCE))
-    assert compare(scan, before) == HiddenChanges(entries=before.entries, detects_edit={PATH: False})
+    assert compare(scan, before) == UnknownValueChanges(entries=before.entries, detects_edit={PATH: False})
 
 
 def test_changed_secret_is_reported_as_a_hash() -> None:
@@ -119,7 +124,7 @@ def test_plain_hash_does_not_reveal_a_value_that_became_a_secret() -> None:
 def test_reported_value_is_not_reported_twice(before: Any, *, is_hashed: bool) -> None:
     changes = compare(hide(60).report(Difference(path=PATH)), before, follows_update=True)
     assert (changes.differences, changes.detects_edit) == ([], {PATH: is_hashed})
-    assert changes.entries == (before or HiddenChanges()).entries
+    assert changes.entries == (before or UnknownValueChanges()).entries
 
 
 @pytest.mark.parametrize(
@@ -137,18 +142,18 @@ def test_partly_known_value_that_is_missing_is_left_to_the_template() -> None:
     assert compare(hide(ABSENT, ["a", UNKNOWN]).report(), before).differences == []
 
 
-def test_known_value_is_hashed_if_it_can_become_hidden() -> None:
-    hidden = make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN})
+def test_known_value_is_hashed_if_it_can_become_unknown() -> None:
+    unknown = make_record_with_unknowns(QUEUE, {TIMEOUT: UNKNOWN})
     before, after = (
-        Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: n}, without_lookups=hidden), {TIMEOUT: n})
+        Scan(make_record_with_unknowns(QUEUE, {TIMEOUT: n}, without_lookups=unknown), {TIMEOUT: n})
         for n in (45, 60)
     )
     changes = compare(after, compare(before))
     assert changes.differences == []
-    assert compare(Scan(hidden, {TIMEOUT: 60}), changes).hashed_paths == [PATH]
+    assert compare(Scan(unknown, {TIMEOUT: 60}), changes).hashed_paths == [PATH]
 
 
-def test_value_that_is_hidden_only_now_is_hashed_too() -> None:
+def test_value_that_is_unknown_only_now_is_hashed_too() -> None:
     record = make_record_with_unknowns(
         QUEUE, {TIMEOUT: UNKNOWN}, without_lookups=make_record(QUEUE, {TIMEOUT: 45})
     )
@@ -206,7 +211,7 @@ def test_only_the_editable_unknown_fields_are_hashed(
     kind: str, declared: Any, live: Any, expected: Any
 ) -> None:
     scan = Scan(make_record(kind), {})
-    values = index_hidden_values(
+    values = index_unknown_values(
         ResourceDiffer.from_record(scan.record, declared, scan.scanner.context), declared, live
     )
     assert {path: value.scalars for path, value in values.items()} == expected
@@ -229,7 +234,7 @@ def test_denied_reference_needs_no_action_if_hashes_watch_it(
     others = (Gap(path=("C",), fixable=True),) * has_other_gap
     resource = replace(hide(1).result.resource, gaps=(gap, *others), cause=NotComparedCause.REFUSED)
     baseline = ResolvedBaseline(values={}, gaps=(gap,), unavailable=(gap.path,) * is_unavailable)
-    resource = excuse_unavailable(resource, baseline, HiddenChanges(detects_edit=detects_edit))
+    resource = excuse_unavailable(resource, baseline, UnknownValueChanges(detects_edit=detects_edit))
     assert resource.gaps == (replace(gap, fixable=not is_excused), *others)
     assert (resource.cause is NotComparedCause.REFUSED) is (has_other_gap or not is_excused)
 

@@ -1,18 +1,18 @@
-"""Another stack's policy with a hidden part is trusted only while its hash stays the same."""
+"""Another stack's policy with an unknown part is trusted only while its hash stays the same."""
 
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from driftwarden.compare.owners.child_contents import HIDDEN_DECLARATION
+from driftwarden.compare.owners.child_contents import PARTLY_UNKNOWN_DECLARATION
 from driftwarden.core.answer import NO
 from driftwarden.core.difference import Difference
 from driftwarden.core.formatting.names import format_stack_name
 from driftwarden.core.model import UNKNOWN, ForeignResource, OtherStacks
 from driftwarden.core.stacks import SourceKind, StackRef
-from driftwarden.scan.snapshots.hidden.policies import check_hidden_policies
 from driftwarden.scan.snapshots.storage.document import ForeignPolicySnapshot
+from driftwarden.scan.snapshots.unknown.policies import check_partly_unknown_policies
 from tests.support.scan.snapshots import BY_OTHER_STACK, HASHER, NO_KEY, ROLE, Scan
 from tests.support.scanners import make_record
 
@@ -47,13 +47,15 @@ def check(
     item = Difference(
         path=("Policies", "extra"),
         live=build_policy(resource),
-        is_foreign=HIDDEN_DECLARATION,
+        is_foreign=PARTLY_UNKNOWN_DECLARATION,
         owner_stack=format_stack_name(TEAM),
     )
     item = replace(item, **fields)
     scan = Scan(make_record(ROLE), {}, hasher=hasher).report(item)
     context = replace(scan.scanner.context, other_stacks=others)
-    result, entries = check_hidden_policies(scan.result, stored or {}, scan.encoder, context, scan.origins)
+    result, entries = check_partly_unknown_policies(
+        scan.result, stored or {}, scan.encoder, context, scan.origins
+    )
     return result.differences != (item,), entries
 
 
@@ -106,7 +108,7 @@ def test_undo_during_a_deploy_lets_that_deploy_explain_the_next_value() -> None:
 
 @pytest.mark.parametrize("stored", [{}, FIRST, check("*")[1]])
 def test_nothing_is_decided_while_the_owner_is_deployed(stored: Entries) -> None:
-    assert check("two", stored, is_foreign=replace(HIDDEN_DECLARATION, awaits_deployment=True)) == (
+    assert check("two", stored, is_foreign=replace(PARTLY_UNKNOWN_DECLARATION, awaits_deployment=True)) == (
         False,
         stored,
     )
