@@ -52,7 +52,7 @@ def test_uncovered_parts_have_every_new_request_and_add_none():
         index, known = StatementIndex(policy), list_requests(*policy)
         for statement in (build_statement(rng) for _ in range(8)):
             requests = list_requests(statement)
-            assert requests - known <= list_requests(*index.find_uncovered(statement)) <= requests
+            assert requests - known <= list_requests(*index.find_uncovered([statement])) <= requests
 
 
 def test_single_request_is_covered_exactly_if_a_statement_applies_to_it():
