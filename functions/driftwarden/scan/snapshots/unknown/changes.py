@@ -27,7 +27,7 @@ from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.storage.document import UnresolvedSnapshot
 from driftwarden.scan.snapshots.unknown.hashes import HashChecker
 from driftwarden.scan.snapshots.unknown.values import (
-    UnknownValue,
+    UnknownValuePair,
     has_live_value,
     index_unknown_values,
     is_removed,
@@ -138,11 +138,11 @@ def _clear_update_flag(entry: UnresolvedSnapshot) -> UnresolvedSnapshot:
 
 
 def _add_possibly_unknown(
-    unknown_now: dict[PropertyPath, UnknownValue],
+    unknown_now: dict[PropertyPath, UnknownValuePair],
     result: ComparedResource,
     record: ResourceState,
     scope: StackScope,
-) -> dict[PropertyPath, UnknownValue]:
+) -> dict[PropertyPath, UnknownValuePair]:
     """Return `unknown_now`, plus the values that would become unknown if a request to AWS failed.
 
     They come from a dynamic reference, a lookup or a definition in S3. Hashing them while they are known lets
@@ -167,7 +167,7 @@ def _add_possibly_unknown(
 
 def _index_unknown(
     result: ComparedResource, declared: Properties, scope: StackScope
-) -> dict[PropertyPath, UnknownValue]:
+) -> dict[PropertyPath, UnknownValuePair]:
     """Return the live value at each path where `declared` is unknown."""
     if not contains_unknown(declared):
         return {}

@@ -28,7 +28,7 @@ from driftwarden.scan.resource.result import ComparedResource
 from driftwarden.scan.resource.scope import StackScope
 from driftwarden.scan.snapshots.origin import DeploySignal, OriginFinder
 from driftwarden.scan.snapshots.storage.document import UndecidedChange, UnresolvedSnapshot
-from driftwarden.scan.snapshots.unknown.values import UnknownValue
+from driftwarden.scan.snapshots.unknown.values import UnknownValuePair
 from driftwarden.scan.snapshots.unknown.writers import ValueWriter, ValueWriterSearch
 from driftwarden.secrets.output.declaration_hashes import hash_declaration
 from driftwarden.secrets.text.references import MASK
@@ -71,7 +71,7 @@ class HashChecker:
 
     def check(
         self,
-        value: UnknownValue,
+        value: UnknownValuePair,
         old: UnresolvedSnapshot | None,
         result: ComparedResource,
         *,
@@ -96,7 +96,11 @@ class HashChecker:
         return self._check_new_value(old, value, result)
 
     def _check_successor(
-        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource, change: UndecidedChange
+        self,
+        old: UnresolvedSnapshot,
+        value: UnknownValuePair,
+        result: ComparedResource,
+        change: UndecidedChange,
     ) -> HashCheck:
         """Check a value that has replaced an undecided one. Who set that one decides which is expected."""
         writer = self._find_writer(value, result, change)
@@ -115,7 +119,7 @@ class HashChecker:
         return replace(check, entry=self._compare(old, value).entry)
 
     def _check_new_value(
-        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource
+        self, old: UnresolvedSnapshot, value: UnknownValuePair, result: ComparedResource
     ) -> HashCheck:
         """Report a value whose hash differs, unless an upgrade or a stack update explains that."""
         path = value.change.path
@@ -153,7 +157,11 @@ class HashChecker:
         return None
 
     def _ask_cloudtrail(
-        self, old: UnresolvedSnapshot, value: UnknownValue, result: ComparedResource, change: UndecidedChange
+        self,
+        old: UnresolvedSnapshot,
+        value: UnknownValuePair,
+        result: ComparedResource,
+        change: UndecidedChange,
     ) -> HashCheck:
         """Adopt, report or suppress a value that first appeared after a stack update of its resource."""
         writer = self._find_writer(value, result, change)
@@ -171,7 +179,7 @@ class HashChecker:
         return check
 
     def _find_writer(
-        self, value: UnknownValue, result: ComparedResource, change: UndecidedChange
+        self, value: UnknownValuePair, result: ComparedResource, change: UndecidedChange
     ) -> ValueWriter:
         if self.writers:
             return self.writers.find(
@@ -181,7 +189,7 @@ class HashChecker:
             return ValueWriter.UNKNOWN
         return ValueWriter.NO_UPDATE
 
-    def _assume_update(self, value: UnknownValue, result: ComparedResource) -> HashCheck:
+    def _assume_update(self, value: UnknownValuePair, result: ComparedResource) -> HashCheck:
         """Adopt a value without CloudTrail's evidence, because every rotated secret would otherwise alert."""
         check = self._record_as_expected(value)
         if check.entry is None:
@@ -193,7 +201,7 @@ class HashChecker:
         gap = Gap(path=result.mask_path(Difference(path=value.change.path)), reason=reason)
         return replace(check, gaps=(gap,))
 
-    def _record_as_expected(self, value: UnknownValue) -> HashCheck:
+    def _record_as_expected(self, value: UnknownValuePair) -> HashCheck:
         path = value.change.path
         live_hash = self.encoder.hash(
             value.undeclared_scalars, is_secret=self.encoder.is_secret(path, value.change.live)
@@ -204,7 +212,7 @@ class HashChecker:
             return HashCheck()  # The value is a reported edit, so it must not become the expected one.
         return HashCheck(entry=self._build_entry(path, live_hash, since=self.now))
 
-    def _compare(self, old: UnresolvedSnapshot, value: UnknownValue) -> HashCheck:
+    def _compare(self, old: UnresolvedSnapshot, value: UnknownValuePair) -> HashCheck:
         is_secret = self._is_secret(old, value)
         live_hash = self.encoder.hash(value.undeclared_scalars, is_secret=is_secret)
         if live_hash is None:
@@ -227,7 +235,7 @@ class HashChecker:
             )
         return HashCheck(entry=drifted, difference=difference, used_earlier_hash=True)
 
-    def _is_secret(self, old: UnresolvedSnapshot, value: UnknownValue) -> bool:
+    def _is_secret(self, old: UnresolvedSnapshot, value: UnknownValuePair) -> bool:
         path = value.change.path
         encoder = self.encoder
         if not is_keyed(old.expected) and old.declaration == self._hash_declaration(path):
@@ -244,7 +252,7 @@ class HashChecker:
             read_format=self._sum_read_formats(path),
         )
 
-    def _build_difference(self, value: UnknownValue, entry: UnresolvedSnapshot) -> Difference:
+    def _build_difference(self, value: UnknownValuePair, entry: UnresolvedSnapshot) -> Difference:
         path = value.change.path
         declared = get_element(self.encoder.record.resource_type, self.encoder.baseline.display_values, path)
         return Difference(
@@ -258,7 +266,7 @@ class HashChecker:
             unhashed=value.change,
         )
 
-    def _matches(self, stored_hash: str, value: UnknownValue) -> bool:
+    def _matches(self, stored_hash: str, value: UnknownValuePair) -> bool:
         """Return whether a stored hash is the hash of the live value.
 
         The hash normally covers only the live scalars that the template does not spell out. A later template

@@ -23,7 +23,7 @@ from driftwarden.scan.snapshots.values.undeclared_values import is_externally_ma
 from driftwarden.secrets.text.references import MASK
 
 
-class UnknownValue(NamedTuple):
+class UnknownValuePair(NamedTuple):
     """A declared value that is wholly or partly unknown, with the live value at its path.
 
     For example, if `["a", UNKNOWN]` is declared and `["a", "b"]` is live, `scalars` is `["a", "b"]` and
@@ -42,23 +42,23 @@ class UnknownValue(NamedTuple):
 
 def index_unknown_values(
     differ: ResourceDiffer, values: Properties, live_values: Properties | None
-) -> dict[PropertyPath, UnknownValue]:
+) -> dict[PropertyPath, UnknownValuePair]:
     """Return the declared and the live value at each path where `values` is unknown."""
     found = {}
     for path, expected, live in _iter_unresolved(differ, differ.root, values, live_values):
         matched = set(_iter_matched(expected, live))
         declared = set(_iter_matched(expected, expected))
         change = Difference(path=path, expected=expected, live=live)
-        found[path] = UnknownValue(change, sorted(matched), sorted(matched - declared))
+        found[path] = UnknownValuePair(change, sorted(matched), sorted(matched - declared))
     return found
 
 
-def has_live_value(value: UnknownValue) -> bool:
+def has_live_value(value: UnknownValuePair) -> bool:
     """Return whether the value exists in AWS and was read completely."""
     return value.change.live is not ABSENT and not contains_unknown(value.change.live)
 
 
-def is_removed(value: UnknownValue, result: ComparedResource) -> bool:
+def is_removed(value: UnknownValuePair, result: ComparedResource) -> bool:
     """Return whether a wholly unknown value is missing from AWS, although its property was read in full.
 
     The comparison with the template does not report that, because an unknown value may be empty or
