@@ -15,7 +15,7 @@ from driftwarden.scan.resource.scanner import ResourceScanner
 if TYPE_CHECKING:
     from driftwarden.scan.snapshots.memory import LoadedMemory
 
-MemoryLoader: TypeAlias = Callable[[ResourceScanner], "LoadedMemory"]
+type MemoryLoader = Callable[[ResourceScanner], LoadedMemory]
 DifferenceSelector: TypeAlias = Callable[
     [ResourceScanner, Sequence[ComparedResource]], Sequence[ComparedResource]
 ]

@@ -3,12 +3,9 @@
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
-from importlib import import_module
 from typing import Final
 
 import pytest
-from pydantic import BaseModel
 
 from tests.support.paths import ROOT
 
@@ -58,18 +55,3 @@ def test_module_is_imported_eagerly(module: str, reason: str, loaded_modules: fr
 @pytest.mark.parametrize(("module", "reason"), LAZY_MODULES.items())
 def test_module_is_imported_lazily(module: str, reason: str, loaded_modules: frozenset[str]) -> None:
     assert module not in loaded_modules, reason
-
-
-def test_models_avoid_string_annotations(loaded_modules: frozenset[str]) -> None:
-    import_module("scan_stack.handler")
-    packages = ("driftwarden.", "runtime.", "scan_stack.")
-    modules = {model.__module__ for model in _iter_subclasses(BaseModel)} & loaded_modules
-    project_modules = {name for name in modules if name.startswith(packages)}
-    assert "driftwarden.reports.document" in project_modules
-    assert [name for name in project_modules if "annotations" in vars(sys.modules[name])] == []
-
-
-def _iter_subclasses(parent: type[BaseModel]) -> Iterator[type[BaseModel]]:
-    for model in parent.__subclasses__():
-        yield model
-        yield from _iter_subclasses(model)

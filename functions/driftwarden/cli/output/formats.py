@@ -3,12 +3,12 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from driftwarden.reports.document import ScanReport
 
-ReportRenderer: TypeAlias = Callable[[Sequence["ScanReport"]], bytes]
+type ReportRenderer = Callable[[Sequence[ScanReport]], bytes]
 
 
 def _render(module: str, scans: Sequence[ScanReport]) -> bytes:

@@ -2,7 +2,6 @@
 
 from dataclasses import dataclass
 from enum import Enum
-from typing import TypeAlias
 
 
 class ComparisonKind(Enum):
@@ -42,4 +41,4 @@ class KeyedList:
     key_fields: tuple[str, ...]
 
 
-ComparisonMode: TypeAlias = "ComparisonKind | KeyedList"
+type ComparisonMode = ComparisonKind | KeyedList

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from driftwarden.core.model import ResourceState
 from driftwarden.resources.spec.converters import tag_list
@@ -204,7 +204,7 @@ class Recreation:
     new_id_warning: str = ""
 
 
-AnyWrite: TypeAlias = "Write | TagWrite | ListWrite | CustomWrite"
+type AnyWrite = Write | TagWrite | ListWrite | CustomWrite
 
 
 def order_writes(listed: tuple[AnyWrite, ...], props: Collection[Prop]) -> tuple[AnyWrite, ...]:
