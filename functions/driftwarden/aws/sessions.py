@@ -2,21 +2,18 @@
 
 import os
 from collections.abc import Callable
-from functools import cache
 from types import SimpleNamespace
 from typing import Any
 
 import boto3
 from botocore.credentials import AssumeRoleCredentialFetcher, CredentialResolver, RefreshableCredentials
 from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError
-from botocore.loaders import create_loader
 
 from driftwarden.aws.error_codes import describe_credential_error, format_aws_error
 from driftwarden.aws.errors import is_server_error
+from driftwarden.aws.service_models import get_model_loader
 from driftwarden.aws.validation.session import create_validating_session
 from driftwarden.core.errors import ConfigurationError, CredentialsError, RoleNotAssumed
-
-_get_loader = cache(create_loader)
 
 
 def create_session(profile: str | None, credentials: RefreshableCredentials | None = None) -> boto3.Session:
@@ -36,8 +33,7 @@ def create_session(profile: str | None, credentials: RefreshableCredentials | No
         session.register_component("credential_provider", CredentialResolver([provider]))
     # boto3 reads only AWS_DEFAULT_REGION; cdkd, the CDK and the AWS CLI prefer AWS_REGION.
     wrapped = boto3.Session(botocore_session=session, region_name=os.environ.get("AWS_REGION") or None)
-    # Without a shared loader, each assumed role would hold its own copy of every service model.
-    session.register_component("data_loader", _get_loader(session.get_config_variable("data_path")))
+    session.register_component("data_loader", get_model_loader(session.get_config_variable("data_path")))
     return wrapped
 
 

@@ -3,8 +3,8 @@
 import gc
 from typing import Final
 
-_ALLOCATIONS_PER_COLLECTION: Final = 100_000
-"""Python's default is 2,000."""
+_ALLOCATIONS_PER_COLLECTION: Final = 250_000
+"""Python's default is 2,000. The imports of a command or a scanner alone create about 170,000 objects."""
 
 
 def collect_garbage_less_often() -> None:

@@ -14,6 +14,7 @@ from driftwarden.severity.leaf_changes import LeafChange
 from driftwarden.severity.triggers import Trigger
 
 ANY_DEPTH: Final = "**"
+_WILDCARDS: Final = frozenset("*?[")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,7 +71,13 @@ class BuiltinRule:
 def matches_types(resource_type: str, patterns: str) -> bool:
     """Return whether a type matches one of the space-separated glob patterns, which omit `AWS::`."""
     name = EQUIVALENT_TYPES.get(resource_type, resource_type).removeprefix("AWS::")
-    return any(fnmatchcase(name, pattern) for pattern in patterns.split())
+    return any(_matches_glob(name, pattern) for pattern in patterns.split())
+
+
+def _matches_glob(name: str, pattern: str) -> bool:
+    if _WILDCARDS.isdisjoint(pattern):
+        return name == pattern  # `fnmatch` would compile each of the rules' hundreds of plain names.
+    return fnmatchcase(name, pattern)
 
 
 def _parse_control_ids(words: str) -> tuple[str, ...]:
@@ -110,7 +117,7 @@ def _matches_path(pattern: tuple[str, ...], path: PropertyPath) -> bool:
         return True
     if pattern[0] == ANY_DEPTH:
         return any(_matches_path(pattern[1:], path[start:]) for start in range(len(path) + 1))
-    return bool(path) and fnmatchcase(str(path[0]), pattern[0]) and _matches_path(pattern[1:], path[1:])
+    return bool(path) and _matches_glob(str(path[0]), pattern[0]) and _matches_path(pattern[1:], path[1:])
 
 
 def build_severity(rule: str, level: SeverityLevel, wording: Wording | str, controls: str = "") -> Severity:
