@@ -11,6 +11,7 @@ import pytest
 
 import apply_response.handler
 import apply_response.respond
+from apply_response.session import ExecutionSession
 from driftwarden.core.errors import UnverifiedInvocationError
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.core.value_key import ValueKey
@@ -22,7 +23,7 @@ from scripts.demo.console import list_inputs
 from tests.support import clock
 from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.handlers.context import build_context
-from tests.support.memory.memory_aws import ACCOUNT
+from tests.support.memory.memory_aws import ACCOUNT, build_client_error
 from tests.support.memory.shops import PUBLIC
 from tests.support.memory.tool_estate import REGION
 from tests.support.ui.browser import Browser
@@ -261,6 +262,42 @@ def test_no_input_changes_another_stack(shop: MemoryDeployment, finding: str) ->
     run("ignore", finding, "--all-stacks", "--reason", "tuned", "--yes")
     shop.scan("Blog")
     assert_refused(shop, forge(shop, "withdraw"), "other stacks")
+
+
+def test_rule_that_the_file_already_has_is_refused(shop: MemoryDeployment, finding: str) -> None:
+    given = copy_input(shop, "ignore")
+    shop.fail_with(build_client_error("AccessDenied"), "Invoke")  # Without a scan, the edit stays open.
+    assert shop.respond(given)["outcome"] == "ignored"
+    shop.recover()
+    assert_refused(shop, given | {"name": "Omar"}, "already has this rule")
+
+
+@pytest.fixture
+def cdkd_shop(empty: MemoryDeployment) -> MemoryDeployment:
+    """A deployment with an open edit in the cdkd stack `Shop`."""
+    empty.watch(source="cdkd")
+    empty.scan()
+    empty.drift(VisibilityTimeout=60)
+    return empty
+
+
+@pytest.mark.parametrize("action", ["accept", "ignore"])
+def test_cdkd_stack_in_another_account_is_refused(
+    cdkd_shop: MemoryDeployment, monkeypatch: pytest.MonkeyPatch, action: str
+) -> None:
+    given = copy_input(cdkd_shop, action)
+    monkeypatch.setattr(ExecutionSession, "account", "999999999999")
+    assert_refused(cdkd_shop, given, f"stored in account {ACCOUNT}, where this state machine cannot write")
+
+
+@pytest.mark.parametrize("action", ["accept", "ignore"])
+def test_cdkd_stack_whose_report_has_no_state_location_is_refused(
+    cdkd_shop: MemoryDeployment, action: str
+) -> None:
+    objects = cdkd_shop.account.objects
+    for key in [key for key in objects if key.startswith(("latest/", "reports/")) and key.endswith(".json")]:
+        objects[key] = json.dumps(json.loads(objects[key]) | {"state": None}).encode()
+    assert_refused(cdkd_shop, copy_input(cdkd_shop, action), "did not find cdkd's state")
 
 
 def test_critical_edit_cannot_be_ignored(shop: MemoryDeployment) -> None:
