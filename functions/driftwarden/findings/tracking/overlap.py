@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from driftwarden.core.formatting.timestamps import format_precise_timestamp
 from driftwarden.core.model_copy import copy_with
 from driftwarden.findings.model.finding import TrackedFinding
-from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.model.history import FindingHistory, to_active_notice
 from driftwarden.reports.document import ScanReport
 
 
@@ -40,5 +40,6 @@ def add_missed_edits(
     for finding in applied.open_findings:
         if not finding.scan_problem and finding.fingerprint not in seen:
             findings[finding.key] = finding
-    notices = [notice for notice in document.notices if notice not in stored.active_notices]
+    active = set(map(to_active_notice, stored.active_notices))  # Earlier releases stored whole notices.
+    notices = [notice for notice in document.notices if to_active_notice(notice) not in active]
     return copy_with(stored, findings=list(findings.values())).add_notices(notices)
