@@ -32,11 +32,16 @@ from runtime.gate_events import parse_run_input
 from runtime.requests import add_default_source
 
 
-def store_running_page(environment: GateEnvironment, run: ExecutionInfo, plan: PlanDocument) -> bool:
-    """Store the page of a verified run that has not ended, and return whether that worked."""
+def store_running_page(
+    environment: GateEnvironment, run: ExecutionInfo, plan: PlanDocument, display: AuditStore
+) -> bool:
+    """Store the page of a verified run that has not ended, and return whether that worked.
+
+    `display` is from `AuditStore.open_for_display`, so that the page and its email share their reads.
+    """
     store = environment.audit_store
     try:
-        status = _build_running_status(environment, run, plan)
+        status = _build_running_status(display, run, plan)
         _put_page(environment, status)
         # If the run has ended meanwhile, this may have replaced the page with its outcome.
         if outcome := store.get_outcome(plan.plan.ref, build_run_id(plan.plan_id, status.number)):
@@ -82,7 +87,8 @@ def renew_other_pages(environment: GateEnvironment, ended: ExecutionInfo) -> Non
         try:
             run = environment.verifier.require_execution(execution["executionArn"], environment.run_arn)
             environment.verifier.verify_parent(run)
-            store_running_page(environment, run, environment.load_plan(parse_run_input(run.input)))
+            plan = environment.load_plan(parse_run_input(run.input))
+            store_running_page(environment, run, plan, environment.audit_store.open_for_display(plan))
         except Exception:
             logger.exception("Failed to renew the page of another request")
 
@@ -115,8 +121,7 @@ def _build_status(
     )
 
 
-def _build_running_status(environment: GateEnvironment, run: ExecutionInfo, plan: PlanDocument) -> PlanStatus:
-    store = AuditStore(environment.bucket, is_for_display=True)  # It reads the history only once.
+def _build_running_status(store: AuditStore, run: ExecutionInfo, plan: PlanDocument) -> PlanStatus:
     request = _summarize(run)
     state = load_running_status(store, request)
     request = add_early_end(request.model_copy(update={"status": state}), store)
