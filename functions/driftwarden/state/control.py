@@ -102,7 +102,7 @@ class ControlStore:
             StateConflict: `replaced` is no longer the stored file.
             StateError: Another S3 error.
         """
-        earlier = self._select_valid(replaced)
+        earlier = self.select_valid_rules(replaced)
         text = append_authors(text, earlier.authors, caller)
         body = append_withdrawals(text, earlier, self._parse_rule_file(text.encode()), caller).encode()
         content_type = "text/plain; charset=utf-8"
@@ -112,13 +112,14 @@ class ControlStore:
         """Load `ignore.toml`, or its last valid version. Raises StateError if it could not be read."""
         if not self.has_bucket:
             return RuleFile()
-        return self._select_valid(self.fetch_rule_file())
+        return self.select_valid_rules(self.fetch_rule_file())
 
     def _parse_rule_file(self, body: bytes) -> RuleFile:
         uri = self.ignore_rules_uri
         return attach_authors(parse_rule_file(body, uri, self.kind), decode_text(body, uri))
 
-    def _select_valid(self, stored: FetchedObject | None) -> RuleFile:
+    def select_valid_rules(self, stored: FetchedObject | None) -> RuleFile:
+        """Like `load_rule_file`, for a result of `fetch_rule_file`."""
         if stored is None:
             return self._parse_rule_file(b"")
         try:

@@ -85,7 +85,7 @@ def store_rules(options: LocalFileOptions) -> int:
         session.out.print_line(f"{uri} already has this content.")
         return SUCCESS
 
-    stored_reasons = {rule.reason for rule in control.load_rule_file().rules}
+    stored_reasons = {rule.reason for rule in control.select_valid_rules(stored).rules}
     if problems := list(_find_long_reasons(parsed, stored_reasons)):
         raise ConfigurationError("Nothing was stored.", *problems)
 
