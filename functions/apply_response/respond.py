@@ -16,7 +16,6 @@ from driftwarden.core.formatting.names import join_names
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.value_key import ValueKey
 from driftwarden.findings.model.finding import TrackedFinding
-from driftwarden.findings.storage.store import load_valid_history
 from driftwarden.responses.accept import WithdrawalProposal, propose_acceptance, propose_acceptance_withdrawal
 from driftwarden.responses.ignore import RuleRequest, propose_rule_withdrawal, propose_rules
 from driftwarden.responses.inputs import InputScope, has_shown_values, verify_token
@@ -76,7 +75,7 @@ def respond(session: ExecutionSession, request: ResponseInput) -> ResponseOutcom
 
 def _load_as_shown(session: ExecutionSession, request: ResponseInput, key: ValueKey) -> list[TrackedFinding]:
     """Return the input's findings. Raises UsageError if they have changed since the page was written."""
-    history = load_valid_history(session.open_reports(), session.stack)
+    history = session.load_history()
     known = history.findings_by_id
     findings = [known[name] for name in request.findings if name in known]
     if findings and has_shown_values(request.token, findings, key):

@@ -8,6 +8,8 @@ from driftwarden.core.deployment_outputs import CONTROL_OUTPUT
 from driftwarden.core.errors import UsageError
 from driftwarden.core.stacks import SourceKind, StackId
 from driftwarden.deployment.lookup import Deployment, describe_deployment
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import require_valid_history
 from driftwarden.responses.output import WarningLog
 from driftwarden.responses.selection import FindingSelector, SelectedFinding, Target
 from driftwarden.responses.session import ResponseSession
@@ -52,8 +54,16 @@ class ExecutionSession(ResponseSession):
     def point_to_value(self, finding_id: str) -> str:
         return "The stack's page shows its current value."
 
-    def create_selector(self) -> FindingSelector:
+    @cached_property
+    def _selector(self) -> FindingSelector:
         return _StackSelector(self)
+
+    def create_selector(self) -> FindingSelector:
+        return self._selector  # An execution makes only one proposal.
+
+    def load_history(self) -> FindingHistory:
+        """Read the stack's history. Raises PublishError if it cannot be used."""
+        return require_valid_history(self._selector.load_history(self.open_reports(), self.stack))
 
     def open_control(self, stored: StoredFinding) -> ControlStore:
         stack = stored.stack

@@ -19,7 +19,6 @@ from driftwarden.core.formatting.timestamps import format_time
 from driftwarden.core.grouping import group_by
 from driftwarden.core.property_paths import is_within
 from driftwarden.core.stacks import StackId
-from driftwarden.findings.storage.store import load_history
 from driftwarden.remediation.accept import AcceptedValue, store_acceptances
 from driftwarden.remediation.temporary_statements import refuse_prolonging
 from driftwarden.responses.fields import check_acceptance_reason
@@ -163,7 +162,7 @@ def _open_store(
     stacks = (target.stored for target in targets)
     for group in group_by(stacks, lambda item: (item.stack.account, locate_rules(session, item))).values():
         controls |= dict.fromkeys((item.stack for item in group), session.open_control(group[0]))
-    return _BucketStore(session, controls)
+    return _BucketStore(session, controls, selector)
 
 
 def _skip_hidden(session: ResponseSession, findings: Sequence[SelectedFinding]) -> Sequence[SelectedFinding]:
@@ -303,6 +302,7 @@ class _BucketStore:
 
     session: ResponseSession
     controls: Mapping[StackId, ControlStore]
+    selector: FindingSelector
 
     def propose_acceptance(
         self, preview: AcceptanceProposal, reviewed: Sequence[_Reviewed], reason: str, expires: str
@@ -396,7 +396,7 @@ class _BucketStore:
         """Raise NothingAcceptedError if a scan has closed one of the findings since the preview."""
         closed: dict[str, str] = {}
         groups = group_by(findings, lambda item: item.stack)
-        loaded = map_concurrently(lambda stack: load_history(self.session.open_reports(), stack), groups)
+        loaded = map_concurrently(partial(self.selector.reload_history, self.session.open_reports()), groups)
         for group, history in zip(groups.values(), loaded, strict=True):
             closed |= describe_closed(history.content, group)
         if closed:

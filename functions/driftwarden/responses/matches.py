@@ -9,8 +9,6 @@ from driftwarden.core.findings import SuppressionKind
 from driftwarden.core.rules.ignore_rules import IgnoreRule
 from driftwarden.core.stacks import SourceKind, StackId, StateLocation
 from driftwarden.findings.model.finding import FindingState
-from driftwarden.findings.model.history import FindingHistory
-from driftwarden.findings.storage.store import load_history
 from driftwarden.responses.rule_lookup import RuleLookup
 from driftwarden.responses.rule_matching import matches_location
 from driftwarden.responses.selection import FindingSelector, SelectedFinding
@@ -33,7 +31,9 @@ def find_matches(
         scopes = {(rule.stack, rule.account, rule.region): rule for rule in rules}.values()
         scanned = selector.reports.list_stacks(HISTORIES)
         stacks = [stack for stack in scanned if any(rule.matches_stack(stack) for rule in scopes)]
-        matches = _search_histories(session, selector.reports, stacks, lookup, is_ignored=is_ignored)
+        matches = _search_histories(
+            session, selector, selector.reports, stacks, lookup, is_ignored=is_ignored
+        )
 
     known = {item.id for item in matches}
     wanted = SuppressionKind.RULE if is_ignored else None
@@ -48,6 +48,7 @@ def find_matches(
 
 def _search_histories(
     session: ResponseSession,
+    selector: FindingSelector,
     bucket: ReportBucket,
     stacks: Sequence[StackId],
     rules: RuleLookup,
@@ -57,7 +58,13 @@ def _search_histories(
     """A report is loaded only if a rule matches a finding's location."""
 
     def load(stack: StackId) -> list[StoredFinding]:
-        history = _load_history_or_warn(session, bucket, stack)
+        stored = selector.reload_history(bucket, stack)
+        if stored.error:
+            session.out.warn(
+                f"the findings of {stack.description} are missing from this preview, because its record of "
+                f"earlier findings {stored.error}."
+            )
+        history = stored.content
         if history.destroyed_at:
             return []
         candidates = history.open_findings
@@ -70,7 +77,8 @@ def _search_histories(
             if any(matches_location(rule, item) for rule in rules.list_candidates(item)):
                 located.append(tracked)
 
-        reports = load_reports_at(bucket, stack, (tracked.timeline.last_seen for tracked in located))
+        times = (tracked.timeline.last_seen for tracked in located)
+        reports = load_reports_at(bucket, stack, times, selector.latest_reports.get(stack))
         return [StoredFinding(stack, history, reports[item.timeline.last_seen], item) for item in located]
 
     # Only this thread knows whether the caller has asked for hidden values.
@@ -93,14 +101,3 @@ def locate_rules(session: ResponseSession, stored: StoredFinding) -> StateLocati
     if session.ignore_file:
         return None
     return stored.state_location or stored.stack.source
-
-
-def _load_history_or_warn(session: ResponseSession, bucket: ReportBucket, stack: StackId) -> FindingHistory:
-    """Return the finding history of a stack. One that is unreadable counts as empty, with a warning."""
-    stored = load_history(bucket, stack)
-    if stored.error:
-        session.out.warn(
-            f"the findings of {stack.description} are missing from this preview, because its record of "
-            f"earlier findings {stored.error}."
-        )
-    return stored.content

@@ -19,6 +19,8 @@ from driftwarden.core.grouping import group_by
 from driftwarden.core.model import PropertyPath, ResourceState, StackState
 from driftwarden.core.severity import SeverityLevel
 from driftwarden.core.stacks import StackId
+from driftwarden.findings.model.history import FindingHistory
+from driftwarden.findings.storage.store import StoredFacts, load_history
 from driftwarden.reports.document import ScanReport
 from driftwarden.responses.entries import convert_tracked
 from driftwarden.responses.output import Output
@@ -132,12 +134,26 @@ class FindingSelector(ABC):
     Attributes:
         reports: The deployment's bucket, if there is one and the command changes what its scanners read.
         scanned: Every finding of the stacks that `load` has scanned.
+        latest_reports: Those of the stacks that `locate` has found.
     """
 
     def __init__(self, out: Output, reports: ReportBucket | None) -> None:
         self._out = out
         self.reports = reports
         self.scanned: list[SelectedFinding] = []
+        self.latest_reports: dict[StackId, ScanReport | None] = {}
+        self._histories: dict[StackId, StoredFacts[FindingHistory]] = {}
+
+    def load_history(self, bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
+        """Read the history of a selected stack, and remember it for `reload_history`."""
+        self._histories[stack] = self.reload_history(bucket, stack)
+        return self._histories[stack]
+
+    def reload_history(self, bucket: ReportBucket, stack: StackId) -> StoredFacts[FindingHistory]:
+        """Read any stack's history from S3. A remembered one is parsed again only if it has changed."""
+        if known := self._histories.get(stack):
+            return known.refresh()
+        return load_history(bucket, stack)
 
     def locate(self, names: Sequence[str]) -> list[Target]:
         """Return the targets of finding ids, and of stack names or patterns with their nested stacks.
@@ -211,7 +227,9 @@ class FindingSelector(ABC):
     def _load_stored(self, stack: StackId) -> StoredFinding:
         if self.reports is None:
             return StoredFinding(stack)
-        return load_stored_stack(self._out, self.reports, stack)
+        stored = load_stored_stack(self._out, self.reports, stack, self.load_history)
+        self.latest_reports[stack] = stored.report
+        return stored
 
     @abstractmethod
     def _find_owner(self, finding_id: str) -> StackId:

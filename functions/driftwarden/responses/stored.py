@@ -129,11 +129,9 @@ def _add_findings(
 ) -> list[StoredFinding]:
     # A partial scan does not replace the latest report, and that report omits an ended finding.
     times = {tracked.timeline.last_seen for tracked in findings}
-    if stored.report:
-        times.discard(stored.report.finished_at)
-    reports = load_reports_at(bucket, stored.stack, times)
+    reports = load_reports_at(bucket, stored.stack, times, stored.report)
     return [
-        replace(stored, report=reports.get(tracked.timeline.last_seen) or stored.report, tracked=tracked)
+        replace(stored, report=reports[tracked.timeline.last_seen] or stored.report, tracked=tracked)
         for tracked in findings
     ]
 
@@ -142,7 +140,8 @@ def _find_tracked(history: FindingHistory, name: str) -> TrackedFinding | None:
     """Return the finding whose id starts with `name`. Raises UsageError if there are several."""
     if not is_finding_id(name):
         return None
-    ids = [finding_id for finding_id in history.findings_by_id if finding_id.startswith(name)]
+    known = history.findings_by_id
+    ids = [finding_id for finding_id in known if finding_id.startswith(name)]
     if not ids:
         return None
-    return history.findings_by_id[complete_id(name, ids)]
+    return known[complete_id(name, ids)]

@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 import apply_response.handler
-import apply_response.respond
 from apply_response.session import ExecutionSession
 from driftwarden.core.errors import UnverifiedInvocationError
 from driftwarden.core.stacks import SourceKind, StackId
@@ -184,11 +183,15 @@ def test_value_that_a_scan_finds_during_the_response_is_refused(
     shop: MemoryDeployment, finding: str, action: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     given = copy_input(shop, action)
-    shown = load_history(shop)
-    shop.edit_queue(VisibilityTimeout=90)
-    shop.scan()
-    # Only the function's first read comes before that scan.
-    monkeypatch.setattr(apply_response.respond, "load_valid_history", lambda *_: shown)
+    read = ExecutionSession.load_history
+
+    def read_before_scan(session: ExecutionSession) -> FindingHistory:
+        shown = read(session)
+        shop.edit_queue(VisibilityTimeout=90)
+        shop.scan()
+        return shown
+
+    monkeypatch.setattr(ExecutionSession, "load_history", read_before_scan)
     assert_refused(shop, given, "A scan has just changed this edit")
 
 
