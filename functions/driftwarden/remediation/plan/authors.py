@@ -18,6 +18,7 @@ from driftwarden.core.errors import PublishError
 from driftwarden.core.findings import Finding
 from driftwarden.core.formatting.paths import format_path
 from driftwarden.findings.model.author import Author, Writer
+from driftwarden.findings.model.finding import TrackedFinding
 from driftwarden.findings.model.history import FindingHistory
 from driftwarden.remediation.model.items import ItemKey
 from driftwarden.scan.stack import StackScanDetails
@@ -63,6 +64,11 @@ class EditAuthors:
     def find_removers(self, finding: Finding, lost: Collection[str]) -> dict[str, tuple[Writer, ...]]:
         """Return who may have removed each of a policy's lost grants, as far as that is known."""
         return find_removers(self._finder, finding, lost)
+
+    @cached_property
+    def tracked(self) -> dict[str, TrackedFinding]:
+        """The history's findings by id. Raises PublishError."""
+        return self.load_history().findings_by_id
 
     @cached_property
     def _principals(self) -> dict[ItemKey, set[str]]:

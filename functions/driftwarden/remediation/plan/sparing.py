@@ -245,7 +245,7 @@ class _AuthorSplit:
     def _list_unscanned_denials(self) -> set[int]:
         """Return the `Deny` statements that were added after the last scan, and so after any alert."""
         try:
-            tracked = self._authors.load_history().findings_by_id.get(self._finding.id)
+            tracked = self._authors.tracked.get(self._finding.id)
         except PublishError:
             return set()
         if tracked is None or not tracked.is_open or has_redacted_value(tracked.live_hash, self._finding):
