@@ -29,6 +29,8 @@ def drop_unread_fields(context: ReadContext, live: Properties) -> tuple[Resource
     # Cloud Control returns to us whatever it returned to cdkd.
     if record.cdkd_capture is None or record.provisioned_by == "cc-api":
         return record, []
+    if record.cdkd_capture.items() <= live.items():
+        return record, []  # The read has every captured value.
 
     pruner = _CapturePruner(context, live)
     capture = pruner.prune(get_record_context(record), record.cdkd_capture, ())
