@@ -272,7 +272,11 @@ def test_start_of_commands(record: Record, tmp_path: Path) -> None:
     """An installed package has bytecode, which the first round writes."""
     variables = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": str(tmp_path)}
     start = "from driftwarden.cli.start import *; collect_garbage_less_often(); import driftwarden.cli.main"
-    programs = {"boto3": "import boto3"}
+    libraries = "import boto3, click, orjson, pydantic.fields, pydantic.main, rich.console"
+    programs = {
+        "boto3": "import boto3",
+        "the libraries": f"import gc; gc.disable(); {libraries}; gc.freeze()",
+    }
     for name in choose(tiny=("status",), full=("status", "drift", "explain")):
         programs[f"`{name}`"] = f"{start}, driftwarden.cli.commands.{name}.run; gc.freeze()"
     for name, program in programs.items():
