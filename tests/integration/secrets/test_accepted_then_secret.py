@@ -1,10 +1,14 @@
 """A visible value is accepted, and a later stack update makes it secret. The history must then forget it."""
 
 import json
+from contextlib import suppress
 from typing import Any
 
 import pytest
 
+from driftwarden.core.errors import PublishError
+from driftwarden.notifications.dedup.notices import get_notice_id
+from driftwarden.reports.document import Notice
 from tests.support.memory import commands
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.fixtures import memory_environment
@@ -87,3 +91,131 @@ def test_upgrade_does_not_announce_the_acceptance_again(api: Api) -> None:
     assert api.scan() + api.scan() == []
     (notice,) = json.loads(api.account.objects[api.key])["activeNotices"]
     assert notice["message"] == ""
+
+
+SECRETS = pytest.mark.parametrize("secret", [{"Ref": "Host"}, REFERENCE], ids=["NoEcho", "reference"])
+
+
+def scan_without_leak(api: Api) -> list[Alert]:
+    before = dict(api.account.objects)
+    alerts = api.scan()
+    written = {key: body for key, body in api.account.objects.items() if before.get(key) != body}
+    assert api.key in written
+    assert [key for key, body in written.items() if PLANTED.encode() in body] == []
+    assert PLANTED not in json.dumps(alerts)
+    return alerts
+
+
+def fail_scan(api: Api) -> None:
+    api.account.fault = "Publish"
+    with pytest.raises(PublishError):
+        api.scan()
+    api.account.fault = ""
+
+
+def load(api: Api) -> Any:
+    return json.loads(api.account.objects[api.key])
+
+
+@SECRETS
+@pytest.mark.parametrize("is_deploying", [False, True])
+def test_unread_resource_forgets_the_value_and_stays_accepted(
+    api: Api, secret: Any, is_deploying: bool
+) -> None:
+    (before,) = load(api)["suppressed"]
+    api.declare(secret)
+    if is_deploying:
+        api.account.api.stacks["Api"].set_status("UPDATE_IN_PROGRESS")
+    api.account.fault = "GetFunction"
+    scan_without_leak(api)
+    (after,) = load(api)["suppressed"]
+    for name in ("key", "state", "liveHash", "suppression"):
+        assert after[name] == before[name]
+
+
+def test_unread_resource_keeps_a_value_that_is_no_secret(api: Api) -> None:
+    api.declare("debug")
+    api.account.fault = "GetFunction"
+    api.scan()
+    assert PLANTED in load(api)["suppressed"][0]["excerpts"]["live"]
+
+
+@SECRETS
+@pytest.mark.parametrize("is_sent", [True, False], ids=["sent", "unsent"])
+@pytest.mark.parametrize("fault", ["", "GetFunction"], ids=["read", "unread"])
+def test_open_finding_forgets_its_values(api: Api, secret: Any, is_sent: bool, fault: str) -> None:
+    for value in (f"a.{PLANTED}", f"b.{PLANTED}"):
+        api.set_live(value)
+        if is_sent:
+            api.scan()
+        else:
+            fail_scan(api)
+    api.declare(secret)
+    api.account.fault = fault
+    alerts = scan_without_leak(api)
+    assert is_sent or "UPSTREAM" in json.dumps(alerts)
+
+
+@SECRETS
+def test_fleet_alert_does_not_quote_an_earlier_report(api: Api, secret: Any) -> None:
+    api.set_live(f"new.{PLANTED}")
+    api.account.fault = "Publish"
+    with suppress(PublishError):
+        api.fleet.run()
+    api.declare(secret)
+    api.account.fault = "GetFunction"
+    alerts = json.dumps(api.fleet.run())
+    assert "UPSTREAM" in alerts
+    assert PLANTED not in alerts
+
+
+def count_notices(alerts: list[Alert]) -> int:
+    """Count the announcements of an acceptance, whether or not its finding is still accepted."""
+    notices = [item for alert in alerts for item in alert["notices"] if item["kind"] == "findingHidden"]
+    accepted = [item for alert in alerts for item in alert["accepted"] if item["update"] == "notice"]
+    return max(len(notices), len(accepted))
+
+
+def queue_notice(api: Api) -> None:
+    """Accept a value before a scan has reported it, and fail to announce that."""
+    api.set_live(f"new.{PLANTED}")
+    result = commands.run("drift", "Api", "--source", "cloudformation", "--accept", "--yes")
+    assert result.status == 0, result.output
+    fail_scan(api)
+
+
+@SECRETS
+@pytest.mark.parametrize("fault", ["", "GetFunction"], ids=["read", "unread"])
+@pytest.mark.parametrize("live", [f"new.{PLANTED}", "info"], ids=["still live", "overwritten"])
+def test_unsent_notice_is_sent_once_without_the_value(api: Api, secret: Any, live: str, fault: str) -> None:
+    queue_notice(api)
+    (notice,) = load(api)["pendingNotices"]
+    assert PLANTED in notice["message"]
+    api.declare(secret)
+    api.set_live(live)
+    api.account.fault = fault
+    assert count_notices(scan_without_leak(api)) == 1
+    assert load(api)["pendingNotices"] == []
+    assert api.scan() == []
+
+
+def test_partly_delivered_notice_is_not_repeated(api: Api) -> None:
+    queue_notice(api)
+    history = load(api)
+    notice_id = get_notice_id(Notice.model_validate(history["pendingNotices"][0]))
+    history["sent"]["chat"] = dict(history["sent"]["alerts"])  # Chat is behind.
+    history["sent"]["alerts"][notice_id] = {"revision": 0, "at": history["updatedAt"]}
+    api.account.objects[api.key] = json.dumps(history).encode()
+    api.declare(REFERENCE)
+    assert count_notices(scan_without_leak(api)) == 0
+
+
+def test_notice_that_only_the_lease_has_loses_the_value(api: Api) -> None:
+    api.account.denied.add(api.key)
+    queue_notice(api)
+    api.account.denied.clear()
+    assert any(
+        f"new.{PLANTED}".encode() in body for key, body in api.account.objects.items() if "running" in key
+    )
+    api.declare(REFERENCE)
+    assert count_notices(scan_without_leak(api)) == 1
