@@ -1,3 +1,3 @@
 """The package version, which also appears in reports and AWS requests."""
 
-__version__ = "0.18.0"
+__version__ = "0.19.0"
