@@ -285,7 +285,7 @@ def test_prose(shape, monkeypatch):
     scan()
     for name in resources:
         account.get("Shop", name).update(describe_prose(name, "new"))
-    assert "Plum" in str(scan())
+    assert ("Plum" in str(scan())) == (RELEASE == (0, 18))
 
     status = find("invoke_cli_without_capsys", "tests.support.cli.runner")("status", "--format", "json")
     ids = {item["logicalId"]: item["id"] for item in json.loads(status.out)["stacks"][0]["findings"]}

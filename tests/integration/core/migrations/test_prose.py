@@ -10,16 +10,16 @@ from tests.support.cli.runner import invoke_cli_without_capsys
 from tests.support.memory.commands import run_status
 from tests.support.memory.tool_estate import MemoryAccount
 from tests.support.notifications.digests import run_digest
-from tests.support.release_recordings import load_scenario, restore_account
+from tests.support.release_recordings import list_releases, load_scenario, restore_account
 
 
 class Upgraded:
     """The stack that `test_prose` in `recorder/scenarios.py` left. Each of its texts starts with Plum."""
 
-    def __init__(self, monkeypatch, shape):
+    def __init__(self, monkeypatch, shape, release="added/0.18.0-prose"):
         monkeypatch.setenv("CONTROL_BUCKET", "control")
         monkeypatch.setenv("SNAPSHOT_KEY_ARN", "key")
-        scenario = load_scenario("added/0.18.0-prose", f"prose-{shape}")
+        scenario = load_scenario(release, f"prose-{shape}")
         self.account = account = MemoryAccount(monkeypatch)
         restore_account(account, scenario)
         account.resources |= scenario["resources"]
@@ -104,8 +104,11 @@ def test_unsent_notice_is_sent_without_its_values(stack):
     assert stack.list_leaks() == []
 
 
-def test_acceptances_and_rules_match_only_their_values(stack):
-    stack.scan()
+@pytest.mark.parametrize("release", ["added/0.18.0-prose", *list_releases(since="0.19.0")])
+@pytest.mark.parametrize("shape", ["listed", "fleet"])
+def test_acceptances_and_rules_match_only_their_values(monkeypatch, shape, release):
+    stack = Upgraded(monkeypatch, shape, release)
+    assert stack.scan() == []
     for kind in ("Accepted", "Pinned", "Ignored"):
         stack.edit(kind, "third")
     before = stack.list_open()
