@@ -26,6 +26,7 @@ DECIDING_MODULES = {
     "findings/tracking/grants.py",
     "findings/tracking/losses.py",
     "findings/tracking/old_hashes.py",
+    "findings/tracking/old_values.py",
     "gate/audit_store.py",
     "gate/iam/admin_roles.py",
     "gate/linked_drift.py",
