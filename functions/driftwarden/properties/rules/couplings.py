@@ -26,10 +26,10 @@ def get_setting(resource_type: str, values: Properties, path: PropertyPath) -> A
     return get_value(values, path)
 
 
-def list_hidden_companions(
+def list_unknown_companions(
     resource_type: str, live: Properties, edited: Collection[PropertyPath]
 ) -> list[PropertyPath]:
-    """Return the paths of the companions that an edit at one of the `edited` paths hides (see `needs`)."""
+    """Return the paths of the companions that an edit at one of `edited` makes unknown (see `needs`)."""
     declaration = get_declaration(resource_type)
     if declaration is None:
         return []

@@ -91,7 +91,7 @@ class WriterSearch:
             if effect is not Effect.UNRELATED:
                 write = PossibleWrite(
                     time=str(trail_record.get("eventTime")),
-                    is_certain=effect is Effect.HIDDEN_VALUE,
+                    is_certain=effect is Effect.UNKNOWN_VALUE,
                     may_be_update=self._may_be_update(trail_record),
                 )
                 writes.append(write)
@@ -171,7 +171,7 @@ def _sets_any(trail_record: TrailRecord, resource: ResourceState, changes: Seque
     """Return whether a write sets one of the changed properties, to any value."""
     call = ResourceCall(trail_record, resource)
     effects = {find_effect(call, change.path[:1], _ANY_VALUE) for change in changes}
-    return Effect.HIDDEN_VALUE in effects
+    return Effect.UNKNOWN_VALUE in effects
 
 
 def _get_window(operation: StackOperation) -> Window:

@@ -43,7 +43,7 @@ def summarize(author: Author) -> str:
 
 
 SAME = "Tool SAME_VALUE 11:30"
-HIDDEN = "Tool HIDDEN_VALUE 11:30"
+UNKNOWN = "Tool UNKNOWN_VALUE 11:30"
 
 
 @table(
@@ -68,20 +68,20 @@ HIDDEN = "Tool HIDDEN_VALUE 11:30"
             "confirmed Tool: Tool",
         ),
         "value that the last scan missed": (["Tool SAME_VALUE 10:59"], {}, "confirmed Tool: Tool"),
-        "hidden value before the last scan": (["Other HIDDEN_VALUE 10:59"], {}, "pending: (Other)"),
+        "unknown value before the last scan": (["Other UNKNOWN_VALUE 10:59"], {}, "pending: (Other)"),
         "old registration": (
             ["Other INDIRECT 09:00", "Tool OTHER_VALUE 11:10", SAME],
             {},
             "unconfirmed: Tool (Other)",
         ),
-        "hidden value": ([HIDDEN], {}, "pending Tool: Tool"),
-        "hidden value, caught up": ([HIDDEN], CAUGHT_UP, "confirmed Tool: Tool"),
-        "hidden value that may be older": ([HIDDEN], {"is_new": False}, "unconfirmed: Tool"),
+        "hidden value": ([UNKNOWN], {}, "pending Tool: Tool"),
+        "hidden value, caught up": ([UNKNOWN], CAUGHT_UP, "confirmed Tool: Tool"),
+        "hidden value that may be older": ([UNKNOWN], {"is_new": False}, "unconfirmed: Tool"),
         "visible value in a first scan": ([SAME], {"is_new": False}, "confirmed Tool: Tool"),
-        "hidden value after the scan": (["Tool HIDDEN_VALUE 12:05"], CAUGHT_UP, "pending: "),
+        "unknown value after the scan": (["Tool UNKNOWN_VALUE 12:05"], CAUGHT_UP, "pending: "),
         "unknown call beside a visible value": ([SAME, "Other POSSIBLE 11:40"], {}, "confirmed Tool: Tool"),
         "unknown call beside a hidden value": (
-            [HIDDEN, "Other POSSIBLE 11:40"],
+            [UNKNOWN, "Other POSSIBLE 11:40"],
             {},
             "unconfirmed: Tool Other",
         ),
@@ -94,7 +94,7 @@ HIDDEN = "Tool HIDDEN_VALUE 11:30"
             {},
             "confirmed Tool: Tool",
         ),
-        "deletion": ([HIDDEN], {"is_deletion": True}, "unconfirmed: Tool"),
+        "deletion": ([UNKNOWN], {"is_deletion": True}, "unconfirmed: Tool"),
         "incomplete": ([SAME], {"is_complete": False}, "unconfirmed: Tool"),
         "incomplete without a write": ([], {"is_complete": False}, "unconfirmed: "),
         "no write": ([], CAUGHT_UP, "pending: "),

@@ -13,7 +13,7 @@ from tests.support.tables import table
 
 SAME = Effect.SAME_VALUE
 OTHER = Effect.OTHER_VALUE
-HIDDEN = Effect.HIDDEN_VALUE
+UNKNOWN = Effect.UNKNOWN_VALUE
 POSSIBLE = Effect.POSSIBLE
 UNRELATED = Effect.UNRELATED
 
@@ -74,42 +74,42 @@ SET = "SetQueueAttributes"
         "number as text": (TIMEOUT, SET, {"VisibilityTimeout": "60"}, SAME),
         "number as a float": (TIMEOUT, SET, {"VisibilityTimeout": 60.0}, SAME),
         "other number": (TIMEOUT, SET, {"VisibilityTimeout": "45"}, OTHER),
-        "masked request": (TIMEOUT, SET, {"VisibilityTimeout": "***"}, HIDDEN),
-        "scalar in a list": (TIMEOUT, SET, {"VisibilityTimeout": [60]}, HIDDEN),
-        "masked value": (TIMEOUT._replace(live="***"), SET, {"VisibilityTimeout": 45}, HIDDEN),
-        "unknown value": (TIMEOUT._replace(live=None), SET, {"VisibilityTimeout": 45}, HIDDEN),
+        "masked request": (TIMEOUT, SET, {"VisibilityTimeout": "***"}, UNKNOWN),
+        "scalar in a list": (TIMEOUT, SET, {"VisibilityTimeout": [60]}, UNKNOWN),
+        "masked value": (TIMEOUT._replace(live="***"), SET, {"VisibilityTimeout": 45}, UNKNOWN),
+        "unknown value": (TIMEOUT._replace(live=None), SET, {"VisibilityTimeout": 45}, UNKNOWN),
         "other attribute": (TIMEOUT, SET, {"DelaySeconds": "5"}, UNRELATED),
         "policy beside an attribute": (TIMEOUT, SET, {"Policy": write_policy(allow("*"))}, UNRELATED),
-        "no attribute": (TIMEOUT, SET, {}, HIDDEN),
+        "no attribute": (TIMEOUT, SET, {}, UNKNOWN),
         "operation for another property": (TIMEOUT, "TagQueue", {}, UNRELATED),
         "unknown operation": (TIMEOUT, "Reset", {}, POSSIBLE),
         "dry run": (TIMEOUT, SET, {"VisibilityTimeout": 60, "dryRun": True}, UNRELATED),
-        "removal": (RETENTION, "DeleteRetentionPolicy", {}, HIDDEN),
+        "removal": (RETENTION, "DeleteRetentionPolicy", {}, UNKNOWN),
         "expected value before a removal": (RETENTION, "PutRetentionPolicy", {"retentionInDays": 30}, OTHER),
-        "layer among others": (LAYER, CONFIGURE, {"layers": ["a", LAYER.live]}, HIDDEN),
+        "layer among others": (LAYER, CONFIGURE, {"layers": ["a", LAYER.live]}, UNKNOWN),
         "earlier version of a layer": (LAYER, CONFIGURE, {"layers": [f"{LAYER_KEY}:1"]}, OTHER),
         "list without the layer": (LAYER, CONFIGURE, {"layers": ["a"]}, OTHER),
-        "removed layer": (LAYER.undo(), CONFIGURE, {"layers": ["a"]}, HIDDEN),
-        "removed last layer": (LAYER.undo(), CONFIGURE, {"layers": []}, HIDDEN),
+        "removed layer": (LAYER.undo(), CONFIGURE, {"layers": ["a"]}, UNKNOWN),
+        "removed last layer": (LAYER.undo(), CONFIGURE, {"layers": []}, UNKNOWN),
         "layer before its removal": (LAYER.undo(), CONFIGURE, {"layers": [LAYER.live]}, OTHER),
         "setting beside a layer": (LAYER, CONFIGURE, {"timeout": 3}, UNRELATED),
-        "longer list": (LAYERS, CONFIGURE, {"layers": ["b", "a"]}, HIDDEN),
-        "list with more": (LAYERS, CONFIGURE, {"layers": ["a", "b", "c"]}, HIDDEN),
-        "only the added part": (LAYERS, CONFIGURE, {"layers": ["b"]}, HIDDEN),
+        "longer list": (LAYERS, CONFIGURE, {"layers": ["b", "a"]}, UNKNOWN),
+        "list with more": (LAYERS, CONFIGURE, {"layers": ["a", "b", "c"]}, UNKNOWN),
+        "only the added part": (LAYERS, CONFIGURE, {"layers": ["b"]}, UNKNOWN),
         "list before the addition": (LAYERS, CONFIGURE, {"layers": ["a"]}, OTHER),
         "list with another element": (LAYERS, CONFIGURE, {"layers": ["b", "c"]}, OTHER),
-        "list that CloudTrail empties": (LAYERS, CONFIGURE, {"layers": {}}, HIDDEN),
-        "shorter list": (LAYERS.undo(), CONFIGURE, {"layers": ["a"]}, HIDDEN),
+        "list that CloudTrail empties": (LAYERS, CONFIGURE, {"layers": {}}, UNKNOWN),
+        "shorter list": (LAYERS.undo(), CONFIGURE, {"layers": ["a"]}, UNKNOWN),
         "list before the removal": (LAYERS.undo(), CONFIGURE, {"layers": ["a", "b"]}, OTHER),
-        "scalar for a list": (LAYERS, CONFIGURE, {"layers": "b"}, HIDDEN),
-        "large list": (LAYERS._replace(live=MANY), CONFIGURE, {"layers": ["c"]}, HIDDEN),
-        "replaced part of a list": (LAYERS._replace(live=["b"]), CONFIGURE, {"layers": ["a", "b"]}, HIDDEN),
-        "hidden variables": (VARIABLE, CONFIGURE, {"environment": {}}, HIDDEN),
+        "scalar for a list": (LAYERS, CONFIGURE, {"layers": "b"}, UNKNOWN),
+        "large list": (LAYERS._replace(live=MANY), CONFIGURE, {"layers": ["c"]}, UNKNOWN),
+        "replaced part of a list": (LAYERS._replace(live=["b"]), CONFIGURE, {"layers": ["a", "b"]}, UNKNOWN),
+        "hidden variables": (VARIABLE, CONFIGURE, {"environment": {}}, UNKNOWN),
         "variable that is named like its value": (
             VARIABLE._replace(live="mode"),
             CONFIGURE,
             {"environment": {}},
-            HIDDEN,
+            UNKNOWN,
         ),
         "nested field": (
             STATUS,
@@ -127,14 +127,14 @@ SET = "SetQueueAttributes"
             STATUS._replace(live=ABSENT),
             "PutBucketVersioning",
             {"VersioningConfiguration": {"Mfa": "x"}},
-            HIDDEN,
+            UNKNOWN,
         ),
-        "text for a map": (STATUS, "PutBucketVersioning", {"VersioningConfiguration": "x"}, HIDDEN),
+        "text for a map": (STATUS, "PutBucketVersioning", {"VersioningConfiguration": "x"}, UNKNOWN),
         "named attribute": (
             Change("SNS::Topic", ("DisplayName",), "a"),
             "SetTopicAttributes",
             {"attributeName": "DisplayName"},
-            HIDDEN,
+            UNKNOWN,
         ),
         "other value of a named attribute": (
             Change("SNS::Topic", ("DisplayName",), "a"),
@@ -150,7 +150,7 @@ SET = "SetQueueAttributes"
             Change("Lambda::Function", ("CodeSha256",), "a"),
             "UpdateFunctionCode",
             {},
-            HIDDEN,
+            UNKNOWN,
         ),
         "end of a text": (
             Change("IAM::Role", ("Description",), "a/b"),
@@ -180,7 +180,7 @@ SET = "SetQueueAttributes"
             Change("CloudWatch::Alarm", ("AlarmDescription",), ABSENT, "a"),
             "PutMetricAlarm",
             {"threshold": 1},
-            HIDDEN,
+            UNKNOWN,
         ),
     },
 )
@@ -214,7 +214,7 @@ OPEN = "AuthorizeSecurityGroupIngress"
         "other value of a tag": (TAG, "TagRole", {"tags": [{"key": "Team", "value": "blue"}]}, OTHER),
         "other tag": (TAG, "TagRole", {"tags": [{"key": "Cost", "value": "red"}]}, UNRELATED),
         "tags without values": (TAG, "TagRole", {"tags": [{"key": "Cost"}, {"value": "red"}]}, UNRELATED),
-        "hidden tags": (TAG, "TagRole", {"tags": "HIDDEN_DUE_TO_SECURITY_REASONS"}, HIDDEN),
+        "hidden tags": (TAG, "TagRole", {"tags": "HIDDEN_DUE_TO_SECURITY_REASONS"}, UNKNOWN),
         "tag in another shape": (
             GROUP_TAG,
             "CreateTags",
@@ -245,14 +245,14 @@ OPEN = "AuthorizeSecurityGroupIngress"
             Change("EC2::SecurityGroupEgress", ("Rule",), {"CidrIp": "0.0.0.0/0"}, {"CidrIp": "10.0.0.0/8"}),
             "ModifySecurityGroupRules",
             {"SecurityGroupRule": {"CidrIpv4": "0.0.0.0/0"}},
-            HIDDEN,
+            UNKNOWN,
         ),
         "removal of a rule by id": (PORT.undo(), "RevokeSecurityGroupIngress", {"ids": ["sgr-1"]}, POSSIBLE),
         "inline policy": (
             INLINE,
             "PutRolePolicy",
             {"policyName": "fix", "policyDocument": write_policy(allow("*", "*"))},
-            HIDDEN,
+            UNKNOWN,
         ),
         "other content of an inline policy": (
             INLINE,
@@ -266,7 +266,7 @@ OPEN = "AuthorizeSecurityGroupIngress"
             MAPPING._replace(path=("EventSourceMappings", "1a2b")),
             "CreateEventSourceMapping",
             {},
-            HIDDEN,
+            UNKNOWN,
         ),
     },
 )
@@ -288,9 +288,9 @@ OFFICE = {"ipRanges": {"items": [{"cidrIp": "10.0.0.0/8", "description": "0.0.0.
         "other source": (OPEN, [SSH | OFFICE], UNRELATED),
         "parts of two rules": (OPEN, [SSH | OFFICE, {"ipProtocol": "-1"} | WORLD], UNRELATED),
         "other direction": ("AuthorizeSecurityGroupEgress", [SSH | WORLD], UNRELATED),
-        "new description": ("UpdateSecurityGroupRuleDescriptionsIngress", [SSH | WORLD], HIDDEN),
+        "new description": ("UpdateSecurityGroupRuleDescriptionsIngress", [SSH | WORLD], UNKNOWN),
         "similar removal": ("RevokeSecurityGroupIngress", [SSH | WORLD | {"toPort": 80}], UNRELATED),
-        "unknown shape": (OPEN, [{"port": 22, "from": "0.0.0.0/0"}], HIDDEN),
+        "unknown shape": (OPEN, [{"port": 22, "from": "0.0.0.0/0"}], UNKNOWN),
     },
 )
 def test_request_must_add_exactly_the_rule(operation: str, rules: list[Any], effect: Effect) -> None:
@@ -317,7 +317,7 @@ def test_rule_can_be_at_the_top_of_a_request() -> None:
 
 def test_adding_a_rule_does_not_show_who_edited_its_description() -> None:
     change = PORT._replace(expected=PORT.live | {"Description": "old"})
-    assert rate(change, OPEN, open_port(22)) is HIDDEN
+    assert rate(change, OPEN, open_port(22)) is UNKNOWN
 
 
 @table(
@@ -347,15 +347,15 @@ GUARDED = LAMBDA | {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}
 @table(
     "declared, live, written, effect",
     {
-        "replaced": ([LAMBDA], [ANYONE], [ANYONE], HIDDEN),
+        "replaced": ([LAMBDA], [ANYONE], [ANYONE], UNKNOWN),
         "saved before it was replaced": ([LAMBDA], [ANYONE], [LAMBDA], OTHER),
-        "extended": ([LAMBDA], [LAMBDA, ANYONE], [LAMBDA, allow("*")], HIDDEN),
+        "extended": ([LAMBDA], [LAMBDA, ANYONE], [LAMBDA, allow("*")], UNKNOWN),
         "saved before it was extended": ([LAMBDA], [LAMBDA, ANYONE], [LAMBDA], OTHER),
         "extended twice": ([LAMBDA], [LAMBDA, PARTNER, ANYONE], [LAMBDA, PARTNER], OTHER),
-        "account by its id": ([LAMBDA], [PARTNER], [allow({"AWS": "444455556666"})], HIDDEN),
-        "condition removed": ([GUARDED], [LAMBDA], [LAMBDA], HIDDEN),
+        "account by its id": ([LAMBDA], [PARTNER], [allow({"AWS": "444455556666"})], UNKNOWN),
+        "condition removed": ([GUARDED], [LAMBDA], [LAMBDA], UNKNOWN),
         "saved before its condition was removed": ([GUARDED], [LAMBDA], [GUARDED], OTHER),
-        "no document": ([LAMBDA], [ANYONE], None, HIDDEN),
+        "no document": ([LAMBDA], [ANYONE], None, UNKNOWN),
     },
 )
 def test_policy(declared: Any, live: Any, written: Any, effect: Effect) -> None:
@@ -381,7 +381,7 @@ CONDITION = Change(
             QUEUE_POLICY,
             SET,
             {"Policy": write_policy(ANYONE), "DelaySeconds": 1},
-            HIDDEN,
+            UNKNOWN,
         ),
         "other policy": (QUEUE_POLICY, SET, {"Policy": write_policy(PARTNER)}, OTHER),
         "removed policy": (QUEUE_POLICY.undo(), SET, {"Policy": write_policy(ANYONE)}, OTHER),
@@ -389,14 +389,14 @@ CONDITION = Change(
             QUEUE_POLICY._replace(live={"Statement": [ANYONE | {"Sid": "1"}]}),
             SET,
             {"Policy": write_policy(ANYONE)},
-            HIDDEN,
+            UNKNOWN,
         ),
         "only an attribute": (QUEUE_POLICY, SET, {"DelaySeconds": 1}, UNRELATED),
         "condition of another statement": (
             CONDITION,
             "UpdateAssumeRolePolicy",
             {"policyDocument": write_policy(LAMBDA, GUARDED)},
-            HIDDEN,
+            UNKNOWN,
         ),
     },
 )
@@ -407,12 +407,12 @@ def test_part_of_a_policy(change: Change, operation: str, parameters: dict[str, 
 @table(
     "kind, operation, effect",
     {
-        "role": ("IAM::Role", "DeleteRole", HIDDEN),
+        "role": ("IAM::Role", "DeleteRole", UNKNOWN),
         "policy of the role": ("IAM::Role", "DeleteRolePolicy", UNRELATED),
-        "function": ("Lambda::Function", "DeleteFunction20150331", HIDDEN),
+        "function": ("Lambda::Function", "DeleteFunction20150331", UNKNOWN),
         "version of the function": ("Lambda::Function", "PublishVersion", UNRELATED),
-        "several alarms": ("CloudWatch::Alarm", "DeleteAlarms", HIDDEN),
-        "key": ("KMS::Key", "ScheduleKeyDeletion", HIDDEN),
+        "several alarms": ("CloudWatch::Alarm", "DeleteAlarms", UNKNOWN),
+        "key": ("KMS::Key", "ScheduleKeyDeletion", UNKNOWN),
         "subscription": ("SNS::Subscription", "Unsubscribe", POSSIBLE),
         "record": ("Route53::RecordSet", "ChangeResourceRecordSets", POSSIBLE),
         "policy of a queue": ("SQS::QueuePolicy", SET, POSSIBLE),
@@ -476,13 +476,13 @@ def test_query_does_not_describe(live: Any) -> None:
 
 def test_write_of_an_empty_value_can_be_a_removal() -> None:
     removal = Change("Lambda::Function", ("Description",), ABSENT, "orders")
-    assert rate(removal, "UpdateFunctionConfiguration20150331v2", {"description": ""}) is HIDDEN
+    assert rate(removal, "UpdateFunctionConfiguration20150331v2", {"description": ""}) is UNKNOWN
 
 
 @table(
     "descriptions, effect",
     {
-        "second of two": (["from Lb", "debug"], HIDDEN),
+        "second of two": (["from Lb", "debug"], UNKNOWN),
         "neither": (["a", "b"], OTHER),
         "one": (["debug"], SAME),
     },
@@ -502,7 +502,7 @@ def test_table_and_index_capacity_in_one_request_have_its_author() -> None:
     index = Change("DynamoDB::Table", ("GlobalSecondaryIndexes",), [{"IndexName": "byEmail"}], [])
     capacity = Change("DynamoDB::Table", ("ProvisionedThroughput", "ReadCapacityUnits"), 200, 5)
     assert rate(capacity, "UpdateTable", both) is SAME
-    assert rate(index, "UpdateTable", both) is HIDDEN
+    assert rate(index, "UpdateTable", both) is UNKNOWN
     assert rate(index, "UpdateTable", own) is UNRELATED
 
 
@@ -529,8 +529,8 @@ def test_deployment_is_a_write_to_the_stage_that_it_names(api: str, created: str
 @table(
     "key, effect",
     {
-        "the setting": ("~1orders/GET/metrics/enabled", HIDDEN),
-        "its method": ("~1orders/GET", HIDDEN),
+        "the setting": ("~1orders/GET/metrics/enabled", UNKNOWN),
+        "its method": ("~1orders/GET", UNKNOWN),
         "another method": ("~1orders/PUT", UNRELATED),
     },
 )
@@ -591,14 +591,14 @@ def test_edit_in_place_explains_only_the_rules_that_it_shows(
 
 
 def test_new_description_does_not_show_who_added_a_rule() -> None:
-    assert rate(PORT, "UpdateSecurityGroupRuleDescriptionsIngress", open_port(22)) is HIDDEN
+    assert rate(PORT, "UpdateSecurityGroupRuleDescriptionsIngress", open_port(22)) is UNKNOWN
 
 
 @table(
     "fields, effect",
     {
-        "same rule": ({}, HIDDEN),
-        "empty filter": ({"Filter": ""}, HIDDEN),
+        "same rule": ({}, UNKNOWN),
+        "empty filter": ({"Filter": ""}, UNKNOWN),
         "other expiry": ({"Expiration": {"Days": 30}}, OTHER),
     },
 )
