@@ -32,6 +32,8 @@ from tests.support.compare.string_properties import (
 from tests.support.sweeps import build_type_cases
 
 FULL = os.environ.get("DRIFTWARDEN_SWEEP") == "full"
+NEVER_COMPARED = {("AWS::CodeDeploy::DeploymentGroup", "Deployment")}
+"""A template names the first release there, and AWS returns the latest."""
 
 
 def wrap_at_path(path: tuple[str, ...], text: str) -> Any:
@@ -55,7 +57,12 @@ def has_equivalence_rule(prop: PropertyContext, string_kind: ComparisonKind | st
             or is_case_insensitive(prop)
             or (prop.create_only and not observed)
             or get_value_kind(prop)
-            in (ComparisonKind.CASELESS, ComparisonKind.DNS_NAME, ComparisonKind.PROTOCOL)
+            in (
+                ComparisonKind.CASELESS,
+                ComparisonKind.ENUM,
+                ComparisonKind.DNS_NAME,
+                ComparisonKind.PROTOCOL,
+            )
         )
     if string_kind == "json":
         kept = is_verbatim_text(prop) and not prop.accepts_object_or_string
@@ -95,7 +102,11 @@ def find_missed_edits(name: str, path: tuple[str, ...], prop: PropertyContext) -
 
 @cache
 def sample_properties(name: str) -> list[tuple[tuple[str, ...], PropertyContext]]:
-    properties = list(iter_string_properties(get_root_context(name)))
+    properties = [
+        (path, prop)
+        for path, prop in iter_string_properties(get_root_context(name))
+        if (name, path[0]) not in NEVER_COMPARED
+    ]
     if FULL:
         return properties
     return random.Random(name).sample(properties, min(PER_TYPE, len(properties)))  # noqa: S311

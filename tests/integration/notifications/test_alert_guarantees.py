@@ -45,8 +45,9 @@ def get_kinds(entries: list[dict[str, Any]]) -> list[str]:
 
 
 def omit_missed_scans(alerts: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """A fleet also announces that a scan stored no result, and the end of that problem."""
-    return [alert for alert in alerts if "watched stacks were not scanned" not in alert["headline"]]
+    """A fleet also announces that a scan stored no result or never started, and the end of that problem."""
+    problems = ("watched stacks were not scanned", "nothing was scanned")
+    return [alert for alert in alerts if not any(problem in alert["headline"] for problem in problems)]
 
 
 def _remove_queue(stack: WatchedStack) -> None:

@@ -41,7 +41,7 @@ onload = () => {
     entries.forEach(e => e.style.contentVisibility = "visible");
     const boxes = entries.filter(e => e.checkVisibility()).map(e => e.getBoundingClientRect());
     result.visible = boxes.filter(box => box.bottom <= frame.height).length;
-    const notice = page.querySelector(".notice").getBoundingClientRect();
+    const notice = page.querySelector("details.notice").getBoundingClientRect();
     result.noticeIsOneLineAbove = notice.height > 0 && notice.height < 40 && notice.bottom <= boxes[0].top;
     page.querySelectorAll("details").forEach(e => e.open = true);
     result.rows = count("[data-level]");
