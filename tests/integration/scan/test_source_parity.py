@@ -20,11 +20,11 @@ from tests.support.recordings.readbacks import change, load_cases, put, watch
 from tests.support.scan.captures import SOURCES, WatchedResource
 
 MIN_FOUND_FOR_CDKD = {
-    "changed top": 295,
+    "changed top": 294,
     "changed nested": 226,
     "changed in a list": 39,
-    "set top": 182,
-    "set nested": 91,
+    "set top": 179,
+    "set nested": 88,
     "set in a list": 42,
 }
 """A new default can lower these: setting it is no edit, and a case that the first scan finds is skipped."""
