@@ -98,11 +98,14 @@ def read_finished_month(reviewer: Person) -> None:
             text = text.replace(day.strftime(form), end.strftime(form))
         return text
 
+    copies = {}
     for prefix in ("events/", f"reports/{ACCOUNT}/{REGION}/cfn.Billing/"):
         for entry in s3.list_objects_v2(Bucket=bucket, Prefix=prefix)["Contents"]:
             if "/cfn.Billing/" in entry["Key"] and (key := move_back(entry["Key"])) != entry["Key"]:
-                body = move_back(_open_page(reviewer, entry["Key"]))
-                s3.put_object(Bucket=bucket, Key=key, Body=body.encode(), IfNoneMatch="*")
+                copies[key] = move_back(_open_page(reviewer, entry["Key"]))
+    with reviewer.gate.deployment.lift_bucket_policy():  # It lets only the gate write the gate's events.
+        for key, body in copies.items():
+            s3.put_object(Bucket=bucket, Key=key, Body=body.encode(), IfNoneMatch="*")
     s3.delete_object(Bucket=bucket, Key="pages/months-state.json")  # It says that the deployment is new.
 
     assert "pages" in reviewer.gate.deployment.write_pages()
