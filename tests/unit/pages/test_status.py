@@ -48,7 +48,7 @@ def list_cards(page: str) -> dict[str, str]:
 
 def test_links_each_stacks_page_that_is_stored() -> None:
     cards = list_cards(render(make_stack("Shop", page_key="values/shop.html"), make_stack("Blog")))
-    assert '<a class="more" href="#values/shop.html">See values and respond' in cards["Shop"]
+    assert '<a href="#values/shop.html">See values and respond' in cards["Shop"]
     assert "See values" not in cards["Blog"]
 
 
