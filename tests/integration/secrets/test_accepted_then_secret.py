@@ -2,6 +2,7 @@
 
 import json
 from contextlib import suppress
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -14,6 +15,7 @@ from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_fleet import Alert
 from tests.support.memory.tool_estate import MemoryAccount, Resource
+from tests.support.notifications.digests import read_digest_page, run_digest
 
 __all__ = ["memory_environment"]
 
@@ -219,3 +221,59 @@ def test_notice_that_only_the_lease_has_loses_the_value(api: Api) -> None:
     )
     api.declare(REFERENCE)
     assert count_notices(scan_without_leak(api)) == 1
+
+
+def queue_for_digest(api: Api, *values: str) -> None:
+    api.account.objects["ignore.toml"] = b'[alerts]\ndigest_below = "critical"\n'
+    api.scan()
+    for value in values:
+        api.set_live(value)
+        api.fleet.wait(1)
+        api.account.scan("Api", scheduledTime=datetime.now(UTC).isoformat())  # A manual scan would alert.
+        assert api.fleet.receive_alerts() == []
+
+
+def read_digest(api: Api) -> str:
+    (digest,) = run_digest(api.account)
+    return json.dumps(digest) + read_digest_page(api.account, digest)
+
+
+@SECRETS
+@pytest.mark.parametrize("last", [f"b.{PLANTED}", "info"], ids=["open", "undone"])
+@pytest.mark.parametrize("fault", ["", "GetFunction"], ids=["read", "unread"])
+def test_digest_omits_the_values_queued_before_they_became_secret(
+    api: Api, secret: Any, last: str, fault: str
+) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", last)
+    api.declare(secret)
+    api.account.fault = fault
+    api.scan()
+    api.account.fault = ""
+    api.scan()
+
+    digest = read_digest(api)
+
+    assert "UPSTREAM" in digest
+    assert PLANTED not in digest
+
+
+@pytest.mark.parametrize("last", [f"b.{PLANTED}", "info"], ids=["open", "undone"])
+def test_digest_keeps_the_values_after_an_update_without_a_secret(api: Api, last: str) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", last)
+    api.declare("debug")
+    api.scan()
+    assert f"a.{PLANTED}" in read_digest(api)
+
+
+def test_digest_has_a_value_that_was_set_after_the_secret_was_removed(api: Api) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", f"b.{PLANTED}")
+    for declared in (REFERENCE, "info"):
+        api.declare(declared)
+        api.set_live("info")
+        api.scan()
+    queue_for_digest(api, "pear.example.com", "info")
+
+    digest = read_digest(api)
+
+    assert "pear.example.com" in digest
+    assert PLANTED not in digest
