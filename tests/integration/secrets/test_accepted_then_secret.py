@@ -233,8 +233,8 @@ def queue_for_digest(api: Api, *values: str) -> None:
         assert api.fleet.receive_alerts() == []
 
 
-def read_digest(api: Api) -> str:
-    (digest,) = run_digest(api.account)
+def read_digest(api: Api, **variables: str) -> str:
+    (digest,) = run_digest(api.account, **variables)
     return json.dumps(digest) + read_digest_page(api.account, digest)
 
 
@@ -277,3 +277,63 @@ def test_digest_has_a_value_that_was_set_after_the_secret_was_removed(api: Api) 
 
     assert "pear.example.com" in digest
     assert PLANTED not in digest
+
+
+def make_secret(api: Api) -> None:
+    api.declare(REFERENCE)
+    api.scan()
+
+
+@pytest.mark.parametrize("fault", ["denied", "corrupt", "of another stack"])
+def test_digest_omits_the_queued_values_if_it_cannot_read_the_history(api: Api, fault: str) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", f"b.{PLANTED}")
+    make_secret(api)
+    if fault == "denied":
+        api.account.denied.add(api.key)
+    elif fault == "corrupt":
+        api.account.objects[api.key] = b"{"
+    else:
+        api.account.objects[api.key] = json.dumps(load(api) | {"stack": "Other"}).encode()
+
+    digest = read_digest(api)
+
+    assert "UPSTREAM" in digest
+    assert "Not included" in digest
+    assert PLANTED not in digest
+
+
+@pytest.mark.parametrize(("declared", "is_quoted"), [(REFERENCE, False), ("debug", True)])
+def test_digest_checks_the_history_of_a_stack_that_is_no_longer_watched(
+    api: Api, declared: str, is_quoted: bool
+) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", f"b.{PLANTED}")
+    api.declare(declared)
+    api.scan()
+
+    digest = read_digest(api, DIGEST_SETTINGS='{"stacks": [], "owners": []}', DIGEST_FLEETS="[]")
+
+    assert "UPSTREAM" in digest
+    assert (PLANTED in digest) == is_quoted
+
+
+def test_digest_omits_the_values_of_a_finding_that_has_left_the_history(api: Api) -> None:
+    queue_for_digest(api, f"a.{PLANTED}", "info")
+    make_secret(api)
+    api.account.objects[api.key] = json.dumps(load(api) | {"findings": [], "suppressed": []}).encode()
+    api.scan()
+
+    digest = read_digest(api)
+
+    assert "UPSTREAM" in digest
+    assert PLANTED not in digest
+
+
+def test_history_drops_its_record_of_a_new_secret_a_month_after_the_finding(api: Api) -> None:
+    make_secret(api)
+    api.declare("info")
+    api.set_live("info")
+    api.scan()
+    assert len(load(api)["secretSince"]) == 1
+    api.fleet.wait(31 * 24)
+    api.scan()
+    assert not load(api).get("secretSince")
