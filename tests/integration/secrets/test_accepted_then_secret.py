@@ -14,7 +14,7 @@ from tests.support.memory import commands
 from tests.support.memory.cloudtrail_fleet import CloudTrailFleet
 from tests.support.memory.fixtures import memory_environment
 from tests.support.memory.memory_fleet import Alert
-from tests.support.memory.tool_estate import MemoryAccount, Resource
+from tests.support.memory.tool_estate import MemoryAccount, Resource, build_log_group, build_role
 from tests.support.notifications.digests import read_digest_page, run_digest
 
 __all__ = ["memory_environment"]
@@ -337,3 +337,78 @@ def test_history_drops_its_record_of_a_new_secret_a_month_after_the_finding(api:
     api.fleet.wait(31 * 24)
     api.scan()
     assert not load(api).get("secretSince")
+
+
+def build_trust(*external_ids: Any) -> dict[str, Any]:
+    statements = [
+        {
+            "Sid": f"Vendor{number}",
+            "Effect": "Allow",
+            "Principal": {"AWS": f"arn:aws:iam::123456789012:role/vendor{number}"},
+            "Action": "sts:AssumeRole",
+            "Condition": {"StringEquals": {"sts:ExternalId": external_id}},
+        }
+        for number, external_id in enumerate(external_ids)
+    ]
+    return {"Version": "2012-10-17", "Statement": statements}
+
+
+@SECRETS
+@pytest.mark.parametrize("is_undone", [False, True], ids=["open", "undone"])
+@pytest.mark.parametrize("update", ["another resource", "adds a secret", "moves the secret"])
+def test_policy_with_a_secret_loses_its_queued_values_only_to_a_new_secret(
+    api: Api, secret: Any, is_undone: bool, update: str
+) -> None:
+    def deploy(*external_ids: Any, **others: Resource) -> None:
+        api.fleet.wait(0.5)
+        resources = {"Role": build_role("vendors", build_trust(*external_ids)), **others}
+        api.account.api.deploy("Vendors", resources, parameters={"Host": "****"})
+
+    def scan(*added: str) -> None:
+        trust = build_trust("Blue5-River-Garnet-12", "public")
+        trust["Statement"] += [
+            {"Effect": "Allow", "Principal": {"Service": name}, "Action": "sts:AssumeRole"} for name in added
+        ]
+        api.account.get("Vendors", "Role")["AssumeRolePolicyDocument"] = trust
+        for _ in range(2):
+            api.fleet.wait(1)
+            api.account.scan("Vendors", scheduledTime=datetime.now(UTC).isoformat())
+
+    queue_for_digest(api)
+    logs = build_log_group("/vendors")
+    api.account.deploy("Vendors", Role=build_role("vendors", build_trust("-", "public")), Logs=logs)
+    deploy(secret, "public")
+    scan()
+    scan("ec2.amazonaws.com")
+    live = () if is_undone else ("ec2.amazonaws.com",)
+    scan(*live)
+    if update == "another resource":
+        deploy(secret, "public", Logs=logs)
+    elif update == "adds a secret":
+        deploy(secret, secret)
+    else:
+        deploy("Blue5-River-Garnet-12", secret)
+    scan(*live)
+
+    (digest,) = run_digest(api.account)
+
+    (summary,) = (line["summary"] for line in digest["digest"] if line["section"] == "changes")
+    assert "assume this role" in summary
+    assert ("ec2.amazonaws.com" in summary) == (update == "another resource")
+
+
+def test_equal_edits_are_not_called_different_if_one_lacks_its_values(api: Api) -> None:
+    api.account.deploy("Web", Function=("AWS::Lambda::Function", "web", build_function("info")[2]))
+    api.account.scan("Web")
+    queue_for_digest(api, "pear.example.com", "pear.example.com")
+    api.account.get("Web", "Function")["Environment"]["Variables"]["UPSTREAM"] = "pear.example.com"
+    for _ in range(2):
+        api.fleet.wait(1)
+        api.account.scan("Web", scheduledTime=datetime.now(UTC).isoformat())
+    api.account.objects[api.key] = b"{"
+
+    digest = read_digest(api)
+
+    assert "2 stacks" in digest
+    assert "for example" in digest
+    assert "different changes" not in digest
