@@ -19,7 +19,7 @@ from driftwarden.findings.tracking.indexed_scan import IndexedScan
 from driftwarden.findings.tracking.overlap import is_overtaken
 from driftwarden.findings.tracking.retention import list_recent_edits
 from driftwarden.notifications.model.sender import StoredReport
-from driftwarden.storage.keys import STATUS_PAGE_KEY
+from driftwarden.storage.keys import HISTORY_PAGE_KEY, STATUS_PAGE_KEY
 from runtime.function import redactor
 from scan_stack.comparison import Comparison
 from scan_stack.context import ScanContext
@@ -79,6 +79,7 @@ def _write_page(
         deployment=context.environment.deployment,
         respond_arn=context.environment.respond_arn,
         status_url=context.bucket.get_url(STATUS_PAGE_KEY),
+        history_url=context.bucket.get_url(HISTORY_PAGE_KEY),
         rules=rules,
         get_key=context.value_key.get,
         now=now,

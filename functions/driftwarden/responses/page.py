@@ -51,6 +51,7 @@ class StackPageSettings:
     deployment: str
     respond_arn: str
     status_url: str
+    history_url: str
     rules: Sequence[IgnoreRule] | None
     get_key: Callable[[], ValueKey]
     now: datetime
@@ -105,6 +106,7 @@ def render_stack_page(
         expires_at=settings.now + TOKEN_LIFETIME,
         lacks_key=needs_key and key is None,
         status_url=settings.status_url,
+        history_url=settings.history_url,
         respond_url=build_state_machine_url(settings.respond_arn),
         gate_url=commands.gate_url,
         scan_input=format_scan_input(history.stack_id),

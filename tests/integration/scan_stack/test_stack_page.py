@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -133,6 +134,14 @@ def test_stack_without_edits_has_no_page_and_makes_no_request_for_one(shop: Shop
     assert [request["Key"] for _, request in shop.requests if "values/" in request.get("Key", "")] == []
     assert PAGE not in shop.account.objects
     assert not shop.history.has_page
+
+
+def test_page_links_the_status_page_and_the_history_page(shop: Shop) -> None:
+    shop.set_variable("Plum new")
+    shop.scan()
+    links = {text: url for url, text in re.findall(r'<a href="(https://[^"]+)">([^<]+)</a>', shop.page.html)}
+    assert links["All open findings"].endswith("prefix=pages%2Fstatus.html")
+    assert links["History"].endswith("prefix=pages%2Fhistory.html")
 
 
 def test_page_has_the_hidden_value_and_is_stored_before_the_alert(shop: Shop) -> None:
