@@ -356,8 +356,9 @@ def build_trust(*external_ids: Any) -> dict[str, Any]:
 @SECRETS
 @pytest.mark.parametrize("is_undone", [False, True], ids=["open", "undone"])
 @pytest.mark.parametrize("update", ["another resource", "adds a secret", "moves the secret"])
+@pytest.mark.parametrize("is_scanned_meanwhile", [False, True])
 def test_policy_with_a_secret_loses_its_queued_values_only_to_a_new_secret(
-    api: Api, secret: Any, is_undone: bool, update: str
+    api: Api, secret: Any, is_undone: bool, update: str, is_scanned_meanwhile: bool
 ) -> None:
     def deploy(*external_ids: Any, **others: Resource) -> None:
         api.fleet.wait(0.5)
@@ -388,6 +389,10 @@ def test_policy_with_a_secret_loses_its_queued_values_only_to_a_new_secret(
         deploy(secret, secret)
     else:
         deploy("Blue5-River-Garnet-12", secret)
+    if is_scanned_meanwhile:
+        api.account.api.stacks["Vendors"].set_status("UPDATE_IN_PROGRESS")
+        scan(*live)
+        api.account.api.stacks["Vendors"].set_status("UPDATE_COMPLETE")
     scan(*live)
 
     (digest,) = run_digest(api.account)
