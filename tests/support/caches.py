@@ -50,8 +50,7 @@ def install_moto_caches() -> None:
     backend_class: Any = BaseBackend
     backend_class.urls = property(lru_cache(maxsize=32)(backend_class.urls.fget))
     subscription_class: Any = Subscription
-    create_key = cache(partial(subscription_class._private_key.func, None))
-    subscription_class._private_key = property(lambda _: create_key())
+    subscription_class.private_key = staticmethod(partial(subscription_class.private_key, None))
 
 
 _create_loader = cache(botocore.loaders.create_loader)
