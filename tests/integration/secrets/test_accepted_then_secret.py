@@ -316,6 +316,18 @@ def test_digest_checks_the_history_of_a_stack_that_is_no_longer_watched(
     assert (PLANTED in digest) == is_quoted
 
 
+@pytest.mark.parametrize("is_watched", [True, False])
+def test_digest_takes_open_findings_only_from_a_watched_stack(api: Api, is_watched: bool) -> None:
+    queue_for_digest(api, "pear.example.com", "pear.example.com")
+    settings = {} if is_watched else {"DIGEST_SETTINGS": '{"stacks": [], "owners": []}'}
+
+    (digest,) = run_digest(api.account, DIGEST_FLEETS="[]", **settings)
+
+    assert "pear.example.com" in digest["text"]
+    # Only an open finding has the changed fields.
+    assert ('"info" -> "pear.example.com"' in digest["text"]) == is_watched
+
+
 def test_digest_omits_the_values_of_a_finding_that_has_left_the_history(api: Api) -> None:
     queue_for_digest(api, f"a.{PLANTED}", "info")
     make_secret(api)
